@@ -29,6 +29,14 @@ pub struct Connector {
     pub tmpfs: bool,
 }
 
+/// Returns the address in a line of `ip -o addr show`: `2: eth0    inet 10.0.0.5/24 brd …`.
+fn address_of_ip(line: &str) -> Option<String> {
+    let mut words = line.split_whitespace();
+    words.next()?.strip_suffix(':')?.parse::<u32>().ok()?;
+    let address = words.nth(2)?.split('/').next()?;
+    address.parse::<std::net::IpAddr>().is_ok().then(|| address.to_string())
+}
+
 /// The open session and the node's greeting.
 pub type ConnectResult = Result<(Link, Greeting), ConnectError>;
 
@@ -70,7 +78,7 @@ impl Connector {
                         greeting.addresses.push(std::net::Ipv6Addr::from(bits).to_string());
                     }
                 }
-                _ => {}
+                _ => greeting.addresses.extend(address_of_ip(line)),
             }
         }
         let connected = self.connections.ssh_info(node).map(|info| info.address);

@@ -4,7 +4,9 @@
 
 # Sets hz_type and hz_opts: type and options of the file system that has the directory.
 hz_fs() { # directory
-  hz_p=$(cd -P "$1" 2>/dev/null && pwd -P) || hz_p=$1
+  hz_p=$1
+  if cd -P "$1" 2>/dev/null; then hz_p=$PWD; fi
+  cd / 2>/dev/null
   hz_type='' hz_opts='' hz_best=0
   while read -r hz_x hz_m hz_t hz_o hz_y; do
     case $hz_m in *\\040*) hz_m=$(printf %b "$hz_m") ;; esac
@@ -45,10 +47,8 @@ hz_judge() { # tmpfs is accepted: 1
   if [ ! -w "$hz_at" ] || [ ! -x "$hz_at" ]; then hz_kind=not-writable hz_why="$hz_at is not writable for uid $hz_uid"; fi
 }
 hz_addresses() {
-  if hz_x=$(ip -o addr show 2>/dev/null </dev/null) && [ -n "$hz_x" ]; then
-    hz_line "$hz_x" | while read -r hz_x hz_x hz_x hz_a hz_x; do hz_line "address ${hz_a%%/*}"; done
-    return
-  fi
+  # hawiz reads these lines as they are.
+  if ip -o addr show 2>/dev/null </dev/null; then return; fi
   hz_a=
   while read -r hz_x hz_y hz_z; do
     case $hz_x in '|--') hz_a=$hz_y ;; /32) case "$hz_y $hz_z" in 'host LOCAL') hz_line "address $hz_a" ;; esac ;; esac

@@ -11,7 +11,7 @@
 
 use super::connect::REQUEST_TIMEOUT;
 use super::node_session::{NodeSession, slug};
-use super::prelude::printf_word;
+use super::prelude::text_word;
 use super::protocol::{LinkLost, now, random_hex};
 use crate::node_client::{LockResult, Unreachable};
 use crate::records::system_record::SystemRecord;
@@ -82,7 +82,7 @@ impl NodeSession {
             &marker,
             generation.as_bytes(),
             identity.as_bytes(),
-            &printf_word(description.as_bytes()),
+            &text_word(description.as_bytes()),
             &control_hosts,
         ];
         // If the answer is lost, the lock may still have been taken. Then it has to be released.

@@ -5,7 +5,9 @@
 
 # Saves the login's umask. Files that hawiz writes from here on are readable only by their owner,
 # unless the code says otherwise.
-hz_umask=$(umask)
+hz_umask='' hz_ns=''
+hz_whoami
+[ -n "$hz_umask" ] || hz_umask=$(umask)
 umask 077
 
 # --- the lock --------------------------------------------------------------------------------------------------------
@@ -45,18 +47,25 @@ hz_silence() { # adds to hz_w for how long the holder of hz_g has been silent
   hz_w="$hz_w, last heard of $hz_y"
 }
 # Finds other users who can write to a folder or replace it: here or above it is a folder that
-# belongs neither to root nor to the login.
-hz_foul() { # folder
-  hz_whoami
+# belongs neither to root nor to the login. The same `ls` says which pid namespace this is.
+hz_foul() { # folder; changes the current directory
   hz_p=$1
+  PWD=
+  cd -P "$hz_p" 2>/dev/null
   set --
-  for hz_d in "$hz_p" "$(cd -P "$hz_p" 2>/dev/null && pwd -P)"; do
+  for hz_d in "$hz_p" "$PWD"; do
     while [ -n "$hz_d" ]; do
       set -- "$@" "$hz_d"
       hz_d=${hz_d%/*}
     done
   done
-  ls -ldn / "$@" 2>/dev/null | while read -r hz_m hz_x hz_o hz_y hz_x hz_x hz_x hz_x hz_e; do
+  ls -ldn / "$@" /proc/self/ns/pid 2>/dev/null | while read -r hz_m hz_x hz_o hz_y hz_x hz_x hz_x hz_x hz_e; do
+    case $hz_e in
+    /proc/self/ns/pid*)
+      hz_line "ns ${hz_e#* -> }"
+      continue
+      ;;
+    esac
     case $hz_o in
     0 | "$hz_uid") ;;
     # The owner of files whose user is unknown in this user namespace.
@@ -87,6 +96,11 @@ hz_closed() {
   elif [ -z "$hz_why" ]; then
     # A user who cannot write here does not start steps from here either.
     hz_v=$(hz_foul "$hz_p")
+    case $hz_v in *"ns pid:["*) hz_ns=${hz_v##*"ns pid:["} && hz_ns=${hz_ns%%\]*} ;; esac
+    case $hz_v in
+    "ns "*"$hz_nl"*) hz_v=${hz_v#*"$hz_nl"} ;;
+    "ns "*) hz_v= ;;
+    esac
     hz_v=${hz_v%%"$hz_nl"*}
     hz_v=${hz_v:+the state directory is not safe: $hz_v}
   fi
@@ -125,8 +139,8 @@ hz_sync() {
 hz_take() { # run marker generation id words stations, its own last
   umask 022
   hz_own=$hz_state/run.$1
-  # Only the last folder gets this mode. Each program takes about a millisecond, so there are few.
-  mkdir -p -m 700 "$hz_own" || return
+  # Each program takes about a millisecond, so there are few.
+  [ -d "$hz_state" ] || mkdir -p "$hz_state" || return
   if [ ! -s "$hz_state/id" ]; then
     hz_line "$4" >"$hz_state/id.$3" || return
     ln "$hz_state/id.$3" "$hz_state/id" 2>/dev/null
@@ -134,7 +148,11 @@ hz_take() { # run marker generation id words stations, its own last
     [ -s "$hz_state/id" ] || { echo "the node's identity could not be written to $hz_state/id"; return 1; }
     hz_sync "$hz_state/id" "$hz_state"
   fi
-  mkdir -m 711 "$hz_own/$3" && hz_line "$1
+  # The mode is that of the last folder. The one above it is only for its owner.
+  umask 077
+  mkdir -p -m 711 "$hz_own/$3" || return
+  umask 022
+  hz_line "$1
 $5" >"$hz_own/$3/info" && hz_line "$hz_lib$hz_leader" >"$hz_own/$3/leader" || return
   hz_tries=0
   while :; do
@@ -191,11 +209,6 @@ $hz_z" >"$hz_own/station" || return
   if [ ! -s "$hz_own/marker" ]; then hz_line "$2" >"$hz_own/marker" || return; hz_e=; fi
   if [ -e "$hz_own/broken" ] || [ -e "$hz_own/finished" ]; then rm -f "$hz_own/broken" "$hz_own/finished"; fi
   hz_sync "$hz_own/marker" "$hz_own/station" "$hz_own" "$hz_state" "$hz_state/lock"
-  for hz_x in "$hz_state"/run.*; do
-    if [ -e "$hz_x/finished" ] && [ -n "$(find "$hz_x/finished" -prune -mtime +30 2>/dev/null)" ]; then
-      rm -rf "$hz_x" 2>/dev/null
-    fi
-  done
   hz_line ours
   if [ -n "$hz_e" ]; then hz_later; fi
   if [ -s "$hz_own/plan" ]; then hz_line plan; fi
@@ -218,7 +231,7 @@ hz_lock() { # seq run marker generation id words stations
   hz_no=$hz_why
   if hz_closed; then
     hz_line "closed $hz_v"
-  elif [ -z "$hz_no" ] && hz_x=$(hz_take "$2" "$3" "$4" "$5" "$(hz_put "$6")" "$7" 2>&1); then
+  elif [ -z "$hz_no" ] && hz_x=$(hz_take "$2" "$3" "$4" "$5" "$6" "$7" 2>&1); then
     hz_line "$hz_x"
     hz_gen=$hz_state/lock/$4
     [ -d "$hz_gen" ] || hz_gen=
@@ -256,14 +269,27 @@ hz_who() { # seq
 hz_unlock() { # seq run generation
   hz_begin "$1"
   hz_gen='' hz_gone=''
+  hz_y=
   if hz_generation && [ "${hz_g##*/}" = "$3" ]; then
     if hz_x=$(hz_release "$hz_state/run.$2" 2>&1); then
-      true >"$hz_state/run.$2/finished"
+      hz_y=$hz_state/run.$2/finished
+      true >"$hz_y"
     else
       hz_line "failed $hz_x"
     fi
   fi
   hz_end "$1" 0
+  # The id of a run begins with its date, so this is done by the first run of a day.
+  set -- "$hz_state/run.${2%%-*}"-*/finished
+  if [ -n "$hz_y" ] && [ "$#" = 1 ]; then hz_tidy "$hz_y" >/dev/null 2>&1 & fi
+}
+# Removes the records of runs that ended more than 30 days ago. Nobody waits for it.
+hz_tidy() { # the record of the run that has just ended
+  for hz_x in "$hz_state"/run.*/finished; do
+    if [ "$hz_x" != "$1" ]; then set -- "$@" "$hz_x"; fi
+  done
+  [ "$#" -gt 1 ] || return 0
+  find "$@" -prune -mtime +30 | while IFS= read -r hz_x; do rm -rf "${hz_x%/finished}"; done
 }
 hz_ours() { # seq
   hz_beat

@@ -60,6 +60,6 @@ hz_kill() { # seq pid
 
 # Runs in the background, because a slow log must not delay a failover. It has no answer, so it also
 # works after the link is closed.
-hz_syslog() { # seq line
-  if command -v logger >/dev/null 2>&1; then logger -t hawiz -- "$(hz_put "$2")" </dev/null >/dev/null 2>&1 & fi
+hz_syslog() { # seq lines
+  if command -v logger >/dev/null 2>&1; then hz_line "$2" 2>/dev/null | logger -t hawiz >/dev/null 2>&1 & fi
 }

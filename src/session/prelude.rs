@@ -87,6 +87,11 @@ pub fn quote_ascii(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(out)
 }
 
+/// Quotes text as one word of shell source. Only text that is not plain ASCII costs a fork.
+pub fn text_word(bytes: &[u8]) -> Vec<u8> {
+    quote_ascii(bytes).unwrap_or_else(|| [b"\"$(hz_put ", &printf_word(bytes)[..], b")\""].concat())
+}
+
 /// The command for sshd: it greets, then starts a shell that reads one call per line and receives
 /// the results of the greeting as arguments. Every login shell can read it: it is one line in
 /// single quotes, without characters that are special in csh or fish. The greeting has its own

@@ -6,7 +6,7 @@
 use super::look_ahead::LooksAhead;
 use super::prelude::{
     COMMAND_LOOP, FRAME, FunctionSet, HELLO, LEADER, LOCK, LOOK, OWN_PROCESS_GROUP, REGISTER, STEPS, eval_text,
-    initial_command, minify, quote_source,
+    initial_command, minify, quote_source, text_word,
 };
 use super::privilege::{self, Become, PasswordPrompt};
 use crate::plan::{Connection, Node};
@@ -68,6 +68,8 @@ pub struct Link {
     queued_before: Vec<u8>,
     /// Lines that are sent after the next call.
     queued_after: Vec<u8>,
+    /// Lines for the node's system log, and since when they wait.
+    log: Option<(Duration, String)>,
     /// Bytes that the stream has not accepted yet.
     unsent: Vec<u8>,
     err_open: bool,
@@ -101,6 +103,8 @@ enum NextNonce {
 /// Bytes read at a time. The buffer is on the stack of every thread, and one packet does not hold
 /// more.
 const CHUNK: usize = 16 * 1024;
+/// Lines for the system log wait this long for others.
+const LOG_DELAY: Duration = Duration::from_secs(1);
 /// A longer call is read by `head` in one piece, which costs starting a program.
 const LONG_CALL: usize = 4096;
 /// Output before an answer beyond this limit is discarded.
@@ -110,6 +114,8 @@ impl Drop for Link {
         // A second shell without its functions does not understand these lines.
         if !matches!(self.next_nonce, Some(NextNonce::NewShell(_))) {
             self.unsent.append(&mut self.queued_after);
+            let log = self.take_log(Duration::ZERO);
+            self.unsent.extend(log);
             let _ = self.write();
         }
     }
@@ -143,6 +149,7 @@ impl Link {
             err: Vec::new(),
             queued_before: Vec::new(),
             queued_after: Vec::new(),
+            log: None,
             unsent: Vec::new(),
             err_open: true,
             group: None,
@@ -200,6 +207,20 @@ impl Link {
         self.queued_after.extend_from_slice(line);
         self.queued_after.push(b'\n');
     }
+    /// Queues a line for the node's system log. It goes after a later call or when the link is
+    /// closed, together with the lines of the next moments: each `logger` costs as much as a step.
+    pub fn log(&mut self, line: &str) {
+        let (_, lines) = self.log.get_or_insert_with(|| (now(), String::new()));
+        if !lines.is_empty() {
+            lines.push('\n');
+        }
+        lines.push_str(line);
+    }
+    /// Returns the call for the system log if its first line has waited this long.
+    fn take_log(&mut self, waited: Duration) -> Vec<u8> {
+        let due = self.log.take_if(|(since, _)| now().saturating_sub(*since) >= waited);
+        due.map_or_else(Vec::new, |(_, lines)| [b"hz_syslog 0 ", &text_word(lines.as_bytes())[..], b"\n"].concat())
+    }
     /// Queues `function SEQ words…`. It is written while waiting for the answer.
     pub fn call(&mut self, function: &str, words: &[&[u8]]) {
         let mut message = Vec::new();
@@ -229,6 +250,7 @@ impl Link {
         message.extend(self.numbered(function, words));
         message.push(b'\n');
         message.append(&mut self.queued_after);
+        message.extend(self.take_log(LOG_DELAY));
         // A shell reads its lines byte by byte; `head` reads a long call in one piece. `head`
         // cannot read too far, because no input follows until the answer has arrived. On a node
         // without `head` the lines are read one by one.

@@ -1,11 +1,15 @@
 # Functions for the greeting and for the lock. Over SSH these are two shells, and both get this
 # text.
 
-# Reads the uid from /proc, which takes a tenth of the time of `id`.
-hz_whoami() { # hz_uid
+# Reads the uid from /proc, which takes a tenth of the time of `id`. The umask is there since Linux
+# 4.7.
+hz_whoami() { # hz_uid, hz_umask
   hz_uid=
   while read -r hz_x hz_y hz_uid hz_z; do
-    [ "$hz_x" != Uid: ] || return 0
+    case $hz_x in
+    Umask:) hz_umask=$hz_y ;;
+    Uid:) return 0 ;;
+    esac
   done 2>/dev/null </proc/self/status
   hz_uid=$(id -u)
 }

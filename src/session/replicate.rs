@@ -127,16 +127,13 @@ impl NodeSession {
         Duration::from_secs(bytes as u64 / SLOW_LINK_RATE)
     }
     pub fn syslog(&mut self, line: &str) {
-        // Sends the line only over an existing connection that no step uses. It has no answer. It
-        // goes after the next call, because it starts a program that the call would have to wait
-        // for.
+        // Sends the line only over an existing connection that no step uses. It has no answer.
         if self.step.is_none() {
             self.queue_replica();
             if let Some(link) = &mut self.link {
                 link.send();
                 // A line break in a title must not begin a new log entry.
-                let line = crate::escape::escape_line(line);
-                link.queue_after(&[b"hz_syslog 0 ", &printf_word(line.as_bytes())[..]].concat());
+                link.log(&crate::escape::escape_line(line));
             }
         }
     }

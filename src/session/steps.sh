@@ -2,12 +2,17 @@
 # and indentation are removed before it is sent. Needs only POSIX tools and setsid; runs in dash,
 # bash, busybox sh and mksh.
 
-# The pid namespace and the shortest sleep. Each costs a program, and only steps need them.
-hz_ns=$(ls -l /proc/self/ns/pid 2>/dev/null)
-hz_ns=${hz_ns##*\[}
-hz_ns=${hz_ns%\]*}
-hz_nap=1
-if sleep 0.001 2>/dev/null; then hz_nap=0.1; fi
+# The pid namespace, unless taking the lock has found it.
+if [ -z "$hz_ns" ]; then
+  hz_ns=$(ls -l /proc/self/ns/pid 2>/dev/null)
+  hz_ns=${hz_ns##*\[}
+  hz_ns=${hz_ns%\]*}
+fi
+# A short pause. Where `sleep` knows no fractions, it is a second.
+hz_nap=0.1
+hz_pause() {
+  sleep "$hz_nap" 2>/dev/null || [ "$hz_nap" = 1 ] || { hz_nap=1 && sleep 1; }
+}
 
 # --- steps -----------------------------------------------------------------------------------------------------------
 # A claim consists of files in the lock's generation:
@@ -140,7 +145,7 @@ hz_follow() { # seq
   if [ -e "$hz_f.kill" ]; then hz_y=60; fi
   until hz_code || [ "$hz_y" = 0 ]; do
     hz_y=$((hz_y - 1))
-    sleep "$hz_nap"
+    hz_pause
   done
   if hz_code; then
     hz_hush "$hz_f"
@@ -232,7 +237,7 @@ hz_attach() { # seq run hash
   if ! hz_find "$2" "$3"; then hz_line "@$hz_n.$1?"; return; fi
   {
     echo t
-    hz_into && while ! hz_code && hz_alive; do sleep "$hz_nap"; echo t; done
+    hz_into && while ! hz_code && hz_alive; do hz_pause; echo t; done
   } 2>/dev/null | (hz_follow "$1")
 }
 # The group is empty only if it is empty twice, with a pause between. A process that starts during
@@ -247,7 +252,7 @@ hz_emptied() { # group, naps
       hz_s=$((hz_s + 1))
       [ "$hz_s" -lt 2 ] || return 0
     fi
-    sleep "$hz_nap"
+    hz_pause
   done
 }
 hz_stop() { # naps
@@ -271,6 +276,7 @@ hz_killed() { # true when it does not end, which is said
 hz_cancel() { # seq run hash marker boot seconds
   hz_begin "$1"
   hz_x=$6
+  sleep 0.001 2>/dev/null || hz_nap=1
   if [ "$hz_nap" = 0.1 ]; then hz_x=$((hz_x * 10)); fi
   if ! hz_find "$2" "$3" || ! (hz_stop "$hz_x"); then (hz_tell "$2" "$3" "$4" "$5"); fi
   hz_end "$1" 0

@@ -15,6 +15,7 @@ hz_f=${hz_d##*/}
 cd "${hz_d%/*}" 2>/dev/null || { echo "r the lock was taken over"; exit 70; }
 read -r hz_x </proc/$$/stat
 set -- ${hz_x##*) }
+hz_t=${20}
 hz_line "leader $hz_b $hz_n $$ ${20}" 1<>"$hz_f.who" || { echo "r its record could not be written"; exit 70; }
 hz_go() {
   :
@@ -55,7 +56,8 @@ hz_watch() {
 hz_tick() {
   trap : TERM INT HUP QUIT
   hz_k=0
-  while sleep "$hz_nap" 3>&- || [ $? -gt 128 ]; do
+  # Where `sleep` knows no fractions, a pause is a second.
+  while sleep "$hz_nap" 3>&- || [ $? -gt 128 ] || { [ "$hz_nap" = 0.1 ] && hz_nap=1; }; do
     hz_x=
     read -r hz_x hz_y <"$hz_f.rc"
     [ -z "$hz_x" ] && kill -0 $$ || break
@@ -78,9 +80,12 @@ hz_held() { # somebody else has one of the files open; hz_o is where that was se
   for hz_x in 3 4; do
     if [ "$hz_o" -ef "/proc/self/fd/$hz_x" ]; then return 0; fi
   done
-  for hz_o in /proc/[0-9]*/fd/[0-9]; do
-    case $hz_o in "/proc/$hz_k/"*) continue ;; esac
-    if [ "$hz_o" -ef /proc/self/fd/3 ] || [ "$hz_o" -ef /proc/self/fd/4 ]; then return 0; fi
+  for hz_x in /proc/[0-9]*; do
+    hz_y=${hz_x#/proc/}
+    [ "$hz_y" -gt "$hz_old" ] && [ "$hz_y" != "$hz_k" ] || continue
+    for hz_o in "$hz_x"/fd/[0-9]; do
+      if [ "$hz_o" -ef /proc/self/fd/3 ] || [ "$hz_o" -ef /proc/self/fd/4 ]; then return 0; fi
+    done
   done
   hz_o=
   return 1
@@ -95,7 +100,11 @@ hz_apart() { # file bytes: what is kept gets a file of its own
 hz_stay() {
   trap '' HUP INT QUIT
   read -r hz_k hz_x </proc/self/stat
-  hz_o=
+  set -- ${hz_x##*) }
+  # The processes of a step have higher ids than its supervisor, until the ids start again from the
+  # beginning. That takes longer than ten seconds.
+  hz_old=0 hz_o=
+  if [ "$hz_k" -gt $$ ] && [ $((${20} - hz_t)) -lt 1000 ]; then hz_old=$$; fi
   exec 3<"$hz_f.out" 4<"$hz_f.err" || return
   hz_held || return
   set -- $(wc -c <"$hz_f.out") $(wc -c <"$hz_f.err")

@@ -171,7 +171,7 @@ fn long_and_binary_output_of_a_check_is_framed_and_capped() {
 fn a_line_for_the_log_is_not_waited_for_and_arrives_all_the_same() {
     for_each_shell(|w| {
         let log = w.dir.join("log");
-        w.add_stub("logger", &format!("#!/bin/sh\nsleep 0.2\nprintf '%s\\n' \"$4\" >>'{}'\n", log.display()));
+        w.add_stub("logger", &format!("#!/bin/sh\nsleep 0.2\ncat >>'{}'\n", log.display()));
         let (mut fleet, hello) = w.locked();
         let began = Instant::now();
         let shell = shell_pid(&mut fleet);
