@@ -10,7 +10,7 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -18,6 +18,10 @@ HERE = Path(__file__).resolve().parent
 ADDRESS = "10.61.0.100"
 # How long an unplanned failover waits for signs of life, whatever the tool's speed.
 SILENCE = 3.0
+# The round trip of the slow way.
+RTT = 0.020
+# A smaller SSH packet has no command in it: it asks for a lock, or it is SSH's own.
+SMALL = 80
 TOOLS = {
     "lower bound": "the services' own commands",
     "script.sh": "shell script, one SSH connection",
@@ -74,8 +78,23 @@ class Service:
             finally:
                 client.terminate()
 
-    def move(self, tool: str, source: str) -> tuple[float, float]:
-        """Returns the seconds without service, and those until the command ended."""
+    def round_trips(self, lost: float, back: float) -> int:
+        """Counts in the trace of the slow way how often the operator's host sent a request and waited.
+
+        Packets within one round trip count once. A small packet counts only if a request follows right after its answer; otherwise it
+        was sent while a command ran. The result is an upper limit: nobody waits for the copies of the journal, and they count, too.
+        """
+        trace = (line.split() for line in (self.folder / "delayer.log").read_text().splitlines())
+        packets = [(float(at), int(size)) for at, size in trace if lost <= float(at) <= back]
+        requests = [at for at, size in packets if size > SMALL]
+        count, last = 0, 0.0
+        for at, size in packets:
+            if at - last >= RTT and (size > SMALL or any(RTT <= later - at < 1.5 * RTT for later in requests)):
+                count, last = count + 1, at
+        return count
+
+    def move(self, tool: str, source: str) -> tuple[float, float, int]:
+        """Returns the seconds without service, those until the command ended, and the round trips without service."""
         target = "b" if source == "a" else "a"
         if self.unplanned:
             self.hosts("power", source, "off")
@@ -93,10 +112,10 @@ class Service:
         back = min(at for at, host in answers if host == target and at > lost)
         if self.unplanned:
             self.hosts("power", source, "on")
-        return back - lost, end - began
+        return back - lost, end - began, self.round_trips(lost, back)
 
 
-def median_and_range(values: list[float]) -> str:
+def median_and_range(values: Sequence[float]) -> str:
     return f"{statistics.median(values):.2f} ({min(values):.2f}–{max(values):.2f})"
 
 
@@ -104,7 +123,7 @@ def main() -> None:
     folder, rounds, kind = Path(sys.argv[1]).resolve(), int(sys.argv[2]), sys.argv[3]
     service = Service(folder, kind)
     tools = [tool for tool in TOOLS if tool != "ansible" or ("HAWIZ_PEERS" in os.environ and not service.unplanned)]
-    times: dict[str, list[tuple[float, float]]] = {tool: [] for tool in tools}
+    times: dict[str, list[tuple[float, float, int]]] = {tool: [] for tool in tools}
     with service.client():
         source = service.active()
         for turn in range(rounds):
@@ -112,15 +131,17 @@ def main() -> None:
             for tool in tools[turn % len(tools) :] + tools[: turn % len(tools)]:
                 times[tool].append(service.move(tool, source))
                 source = "b" if source == "a" else "a"
-    bound = statistics.median(without for without, _ in times["lower bound"])
+    bound = statistics.median(without for without, *_ in times["lower bound"])
     if service.unplanned:
         bound += SILENCE
-    print("| | s without service | ÷ lower bound | s to the end of the command |\n|---|---|---|---|")
+    last_column = "round trips without service" if kind == "slow" else "s to the end of the command"
+    print(f"| | s without service | ÷ lower bound | {last_column} |\n|---|---|---|---|")
     for tool, rows in times.items():
-        without, to_end = ([row[column] for row in rows] for column in (0, 1))
+        without, to_end, trips = zip(*rows)
+        last = f"{statistics.median(trips):g} ({min(trips)}–{max(trips)})" if kind == "slow" else median_and_range(to_end)
         note = f" + {SILENCE:.0f} s of silence" if tool == "lower bound" and service.unplanned else ""
         ratio = bound if note else statistics.median(without)
-        print(f"| {TOOLS[tool]}{note} | {median_and_range(without)} | {ratio / bound:.2f} | {median_and_range(to_end)} |")
+        print(f"| {TOOLS[tool]}{note} | {median_and_range(without)} | {ratio / bound:.2f} | {last} |")
 
 
 main()

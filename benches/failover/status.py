@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""status.py DIR: when `hawiz status` shows its first line on a terminal, and when it ends: with both hosts up, with one without power, and
+"""status.py DIR ROUNDS: when `hawiz status` shows its first line on a terminal, and when it ends: with both hosts up, with one without power, and
 with 2,000 stored runs."""
 
 import os
@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-ROUNDS = 5
+ROUNDS = int(sys.argv[2])
 
 
 def time_status(folder: Path) -> tuple[float, float]:

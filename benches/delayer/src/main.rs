@@ -1,13 +1,14 @@
 //! `delayer IF-A IF-B MICROSECONDS`: two TUN devices joined with a fixed one-way delay per packet.
 //!
 //! The cost of hawiz over a slow link must be measured over one, and not every kernel has netem.
+//! With `DELAYER_TRACE` set, it prints the time and the size of each TCP payload that enters IF-A.
 //! Ends when its standard input ends, so that it never outlives its parent.
 
 use std::collections::VecDeque;
 use std::ffi::CString;
 use std::io::Read;
 use std::os::fd::RawFd;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 /// From <linux/if_tun.h>.
 const TUNSETIFF: libc::c_ulong = 0x400454ca;
@@ -29,9 +30,17 @@ fn tun(name: &str) -> RawFd {
     }
 }
 
+/// The number of data bytes in an IPv4 packet with TCP.
+fn tcp_payload(packet: &[u8]) -> Option<usize> {
+    let is_tcp = packet.first()? >> 4 == 4 && *packet.get(9)? == 6;
+    let ip_header = usize::from(packet[0] & 15) * 4;
+    let tcp_header = usize::from(packet.get(ip_header + 12)? >> 4) * 4;
+    packet.len().checked_sub(ip_header + tcp_header).filter(|_| is_tcp)
+}
+
 /// Carries packets in one direction. One thread, so that a packet costs a wake-up or two and not four: what is measured shares the
 /// processors with this.
-fn pump(from: RawFd, to: RawFd, delay: Duration) {
+fn pump(from: RawFd, to: RawFd, delay: Duration, traces: bool) {
     // SAFETY: only this thread's timers: one microsecond of slack instead of fifty.
     unsafe { libc::prctl(libc::PR_SET_TIMERSLACK, 1000u64, 0, 0, 0) };
     let mut waiting: VecDeque<(Instant, Vec<u8>)> = VecDeque::new();
@@ -53,6 +62,9 @@ fn pump(from: RawFd, to: RawFd, delay: Duration) {
             // SAFETY: the buffer is ours and as long as it says.
             let n = unsafe { libc::read(from, buffer.as_mut_ptr().cast(), buffer.len()) };
             let Ok(n @ 1..) = usize::try_from(n) else { break };
+            if traces && let Some(bytes @ 1..) = tcp_payload(&buffer[..n]) {
+                println!("{:.4} {bytes}", UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64());
+            }
             if delay.is_zero() {
                 // SAFETY: as above.
                 unsafe { libc::write(to, buffer.as_ptr().cast(), n) };
@@ -75,7 +87,7 @@ fn main() {
     };
     let delay = Duration::from_micros(delay.parse().expect("microseconds"));
     let (a, b) = (tun(a), tun(b));
-    std::thread::spawn(move || pump(a, b, delay));
-    std::thread::spawn(move || pump(b, a, delay));
+    std::thread::spawn(move || pump(a, b, delay, std::env::var_os("DELAYER_TRACE").is_some()));
+    std::thread::spawn(move || pump(b, a, delay, false));
     let _ = std::io::stdin().read_to_end(&mut Vec::new());
 }

@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""many.py DIR ROUNDS: one check and one change on fifty nodes, from cold start to exit, in turn with pyinfra.
+
+The nodes are fifty addresses of host a, each with its own state directory. A local route gives it these addresses, so that no node has
+a list of fifty.
+"""
+
+import os
+import statistics
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+NETWORK = "10.64.0.0/24"
+ADDRESSES = [f"10.64.0.{number}" for number in range(1, 51)]
+COMMAND = "test -d /"
+PLAYBOOK = f"""format = 1
+title = "Many nodes"
+[[check-all]]
+stage = "Check"
+step = [{{ name = "Check", on = "all", check.sh = "{COMMAND}" }}]
+[[change-all]]
+stage = "Change"
+step = [{{ name = "Change", on = "all", parallel = true, run.sh = "{COMMAND}", undo.none = "it changes nothing" }}]
+"""
+
+
+def prepare(folder: Path) -> dict[str, list[str | Path]]:
+    """Returns the command line of each tool."""
+    on: list[str | Path] = [HERE / "hosts", "in", folder]
+    subprocess.run([*on, "a", "ip", "route", "replace", "local", NETWORK, "dev", "lo"], check=True)
+    subprocess.run([*on, "op", "ip", "route", "replace", NETWORK, "via", "10.61.0.1"], check=True)
+    known = folder / "known_hosts"
+    key = " ".join((folder / "keys/host.pub").read_text().split()[:2])
+    if ADDRESSES[0] not in known.read_text():
+        known.write_text(known.read_text() + "".join(f"{address} {key}\n" for address in ADDRESSES))
+    (folder / "many-playbook.toml").write_text(PLAYBOOK)
+    nodes = (f'[nodes.n{i}]\naddress = "{address}"\nstate = "{folder}/a/state/{i}"\n' for i, address in enumerate(ADDRESSES))
+    (folder / "many.toml").write_text('playbook = "many-playbook.toml"\n' + "".join(nodes))
+    login = {"ssh_user": "root", "ssh_key": f"{folder}/keys/id", "ssh_config_file": f"{folder}/ssh_config", "ssh_known_hosts_file": str(known)}
+    (folder / "inventory.py").write_text(f"hosts = ({ADDRESSES!r}, {login!r})\n")
+    (folder / "deploy.py").write_text(f"from pyinfra.operations import server\nserver.shell(commands=[{COMMAND!r}])\n")
+    hawiz: list[str | Path] = [HERE / "hawiz.sh", folder, folder / "many.toml", "run", "--yes"]
+    pyinfra = Path(os.environ["HAWIZ_PEERS"]) / "bin/pyinfra"
+    return {
+        "pyinfra, one command": ["ip", "netns", "exec", "hzbench-op", pyinfra, "-y", folder / "inventory.py", folder / "deploy.py"],
+        "hawiz, one check": [*hawiz, "check-all"],
+        "hawiz, one change with locks and records": [*hawiz, "change-all"],
+    }
+
+
+def seconds(command: list[str | Path]) -> float:
+    # The servers of the last command end first.
+    time.sleep(0.5)
+    began = time.monotonic()
+    ran = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
+    if ran.returncode:
+        sys.exit(f"{command} ended with {ran.returncode}:\n{(ran.stdout + ran.stderr)[-1500:]}")
+    return time.monotonic() - began
+
+
+def main() -> None:
+    tools = prepare(Path(sys.argv[1]).resolve())
+    rounds = [[seconds(command) for command in tools.values()] for _ in range(int(sys.argv[2]))]
+    peer = statistics.median(times[0] for times in rounds)
+    print(f"| {len(ADDRESSES)} nodes | s | ÷ pyinfra |\n|---|---|---|")
+    for tool, times in zip(tools, zip(*rounds)):
+        median = statistics.median(times)
+        print(f"| {tool} | {median:.2f} ({min(times):.2f}–{max(times):.2f}) | {median / peer:.2f} |")
+
+
+main()
