@@ -152,9 +152,13 @@ pub type OnAnswer<'a> = &'a (dyn Fn(usize, &NodeAnswers) + Sync);
 #[derive(Clone, Debug, PartialEq)]
 pub struct NextLook {
     pub call: LookCall,
-    /// It is only needed if the look before it ended with 0. Otherwise all that follow are left out
-    /// as well.
+    /// It is only needed if the look before it was true. Otherwise all that follow are left out as
+    /// well.
     pub if_true: bool,
+    /// The exit code that means *true*, then others after which waiting is useless.
+    pub final_codes: Vec<i32>,
+    /// The node repeats the look for this long, until it ends with one of `final_codes`.
+    pub repeat_for: Duration,
 }
 
 /// A recorded step that is started together with others.

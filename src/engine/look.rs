@@ -32,6 +32,12 @@ fn ends(look: &Look, code: Option<i32>) -> bool {
     look.reading == crate::plan::ExitMeaning::Catalog && code == Some(FOR_GOOD)
 }
 
+/// The exit codes after which a look is not repeated. The first one means *true*.
+pub(super) fn final_codes(look: &Look) -> Vec<i32> {
+    let is_final = |code: &i32| look.read(Some(*code)) == LookAnswer::Yes || ends(look, Some(*code));
+    (0..=FOR_GOOD).filter(is_final).collect()
+}
+
 /// A look to be taken.
 pub(crate) struct LookRequest<'a> {
     /// The instance of the step, or the id of the stage.

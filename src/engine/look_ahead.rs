@@ -6,12 +6,18 @@
 //! Invariant: no prediction goes beyond the next change of a node, because its checks must be newer.
 
 use super::gate::GateState;
+use super::look::final_codes;
 use super::{Engine, LookRequest};
 use crate::node_client::NextLook;
 use crate::plan::{Location, Look, LookPurpose, Stage, Step, StepKind};
+use std::time::Duration;
 
 /// More looks are not sent ahead.
 const MOST: usize = 16;
+
+/// A node repeats the check after a change for this long by itself. After that the engine repeats
+/// it, shows each result and reacts to ^C.
+const WAIT_ON_NODE: Duration = Duration::from_secs(1);
 
 /// A look of a step, and whether it is only needed if the one before it was true.
 type Predicted<'a> = (&'a Step, &'a Look, LookPurpose, bool);
@@ -30,7 +36,11 @@ impl<'a> Engine<'a> {
         if !looks.is_empty() {
             // The command has no answer that the first look could depend on.
             looks[0].3 = false;
-            looks.extend(self.next_looks(node, at + 1));
+            // What follows must not be checked while another change of the node may be running.
+            let mut beside = steps[at + 1..].iter().take_while(|s| s.with_previous);
+            if !beside.any(|s| self.resolve_location(&s.place).as_deref() == Some(node)) {
+                looks.extend(self.next_looks(node, at + 1));
+            }
         }
         self.predict(node, looks);
     }
@@ -59,7 +69,11 @@ impl<'a> Engine<'a> {
     fn predict(&mut self, node: &str, looks: Vec<Predicted<'a>>) {
         let call = |(step, look, purpose, if_true): Predicted| {
             let request: LookRequest = self.look_request(step, node, look, purpose);
-            Some(NextLook { call: self.look_call(&request).ok()?, if_true })
+            let waits = matches!(purpose, LookPurpose::After | LookPurpose::Verify);
+            // The pauses on the node must neither exceed `every` nor use up the deadline of a try.
+            let limit = WAIT_ON_NODE.min(step.within).min(step.every * 2).min(step.look_deadline / 2);
+            let repeat_for = if waits { limit } else { Duration::ZERO };
+            Some(NextLook { call: self.look_call(&request).ok()?, if_true, final_codes: final_codes(look), repeat_for })
         };
         let looks = looks.into_iter().take(MOST).map_while(call).collect();
         self.client.look_ahead(node, looks);

@@ -6,7 +6,7 @@
 //!
 //! A run that ends in between is resumed like any other: it asks each node for the end of its command.
 
-use super::attempt::Attempt;
+use super::attempt::{Attempt, AttemptEnd};
 use super::gate::{GateState, MAX_ANSWER_AGE};
 use super::{Engine, EngineResult, LookResult};
 use crate::node_client::{StartResult, StepStart};
@@ -21,6 +21,8 @@ use std::time::Duration;
 pub(super) struct Together {
     /// Commands whose end was not read yet, by step instance.
     started: BTreeMap<String, StartResult>,
+    /// Those of them that are not the first one on their node. Their checks were not sent with them.
+    in_other_session: BTreeSet<String>,
     /// When they were started: by the clock, and in working time.
     at: Duration,
     working_time: Duration,
@@ -131,6 +133,8 @@ impl<'a> Engine<'a> {
                 let Ok((claim, sent)) = engine.record_intent(step, change, &node, before)? else { continue };
                 if !starts.iter().any(|start| start.node == node) {
                     engine.look_ahead_of_change(step, &node);
+                } else {
+                    engine.together.in_other_session.insert(step.instance.clone());
                 }
                 started.push((offset, step));
                 starts.push(StepStart { node, claim, sent });
@@ -228,6 +232,11 @@ impl<'a> Engine<'a> {
     /// Follows a command that was started together with others.
     pub(super) fn follow_started(&mut self, step: &Step, node: &str, claim: &Claim) -> EngineResult<Attempt> {
         let result = self.together.started.remove(&step.instance).expect("the caller has seen it");
-        self.follow_from_start(step, node, claim, result, self.together.at)
+        let attempt = self.follow_from_start(step, node, claim, result, self.together.at)?;
+        if self.together.in_other_session.remove(&step.instance) && matches!(attempt.end, AttemptEnd::Exit(0)) {
+            self.look_ahead_of_change(step, node);
+            self.client.send_looks_ahead(node);
+        }
+        Ok(attempt)
     }
 }

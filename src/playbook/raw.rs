@@ -4,8 +4,8 @@
 //! Invariant: only types are checked here. [`super::parse`] checks which keys fit together, [`super::references`] checks names.
 
 use super::reader::{
-    DurationText, FormatVersion, FromToml, List, Reader, ScalarText, TomlMap, TomlValue, ValueOrList, describe_value,
-    nearest,
+    DurationText, FormatVersion, FromToml, IntervalText, List, Reader, ScalarText, TomlMap, TomlValue, ValueOrList,
+    describe_value, nearest,
 };
 use super::table_macro::{table, words};
 use super::{
@@ -239,8 +239,8 @@ table! {
         "verify" verify: Located<LookDef>,
         /// Time for which a check is repeated until it is true.
         "within" within: DurationText,
-        /// Pause between two repetitions of a check.
-        "every" every: DurationText,
+        /// Longest pause between two repetitions of a check, such as `"250ms"` or `"5s"`.
+        "every" every: IntervalText,
         /// Time limit for one attempt of one command.
         "deadline" deadline: DurationText,
         /// Number of attempts, and the pause between them.

@@ -3,7 +3,7 @@
 //! Invariant: the schema accepts everything that the reader accepts. It does not check whether names exist.
 
 use super::raw::{IncludeKey, IncludedFile, RawIncluded, RawStage, RawStep};
-use super::reader::{DurationText, FormatVersion, List, ScalarText, TomlMap, ValueOrList};
+use super::reader::{DurationText, FormatVersion, IntervalText, List, ScalarText, TomlMap, ValueOrList};
 use super::table_macro::{any_of, map_of};
 use super::translation::{RawStageTexts, TitleOrTexts};
 use super::{FORMAT, InputValue, Located, LookDef, LoopSource, Parallel, Stage, Step, UndoDef};
@@ -57,6 +57,7 @@ inline! {
     [] Step, g => g.subschema_for::<RawStep>();
     [] FormatVersion, g => json_schema!({ "type": "integer", "enum": [FORMAT] });
     [] DurationText, g => json_schema!({ "type": "string", "pattern": "^[0-9]+[smh]$" });
+    [] IntervalText, g => json_schema!({ "type": "string", "pattern": "^[0-9]+(ms|s|m|h)$" });
 }
 
 /// Returns the schema of a table with one key.

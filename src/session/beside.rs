@@ -4,7 +4,8 @@
 
 use super::connect::{ConnectResult, Connector};
 use super::node_session::NodeSession;
-use crate::node_client::{PreparedCommand, StartResult, StepStart};
+use super::parallel::run_parallel;
+use crate::node_client::{StartResult, StepStart};
 use crate::records::claim::Claim;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
@@ -23,22 +24,25 @@ impl NodeSession {
         self.others.iter_mut().filter_map(NodeSession::start_connecting).collect()
     }
 
-    /// Starts a step that may run at the same time as others of `all` on this node. The first one uses this session. If the node
-    /// allows no further session, the step counts as lost before its start, so that it is started again after the others.
-    pub fn start_with_others(&mut self, claim: &Claim, sent: &PreparedCommand, all: &[StepStart]) -> StartResult {
-        let mut here = all.iter().filter(|step| step.node == self.connector.node.name);
-        let position = here.position(|step| step.claim == *claim).unwrap_or_default();
-        if position == 0 {
-            return self.start(claim, sent);
+    /// Starts steps of this node at the same time. The first one uses this session. If the node allows no further session, a step
+    /// counts as lost before its start, so that it is started again after the others.
+    pub fn start_together(&mut self, steps: &[&StepStart]) -> Vec<StartResult> {
+        self.make_others(steps.len().saturating_sub(1));
+        let mut others = std::mem::take(&mut self.others);
+        for session in &mut others {
+            session.held_lock.clone_from(&self.held_lock);
+            session.output_limit = self.output_limit;
         }
-        self.make_others(position);
-        let session = &mut self.others[position - 1];
-        session.held_lock.clone_from(&self.held_lock);
-        session.output_limit = self.output_limit;
-        match session.open() {
-            Ok(()) => session.start(claim, sent),
-            Err(error) => StartResult::Lost(session.connector.connect_error(error).why()),
-        }
+        let sessions = std::iter::once(&mut *self).chain(&mut others);
+        let work = steps.iter().enumerate().map(|(i, step)| (Some(i), (i > 0, *step))).collect();
+        let results = run_parallel(sessions, work, |session, (is_other, step)| {
+            if is_other && let Err(error) = session.open() {
+                return StartResult::Lost(session.connector.connect_error(error).why());
+            }
+            session.start(&step.claim, &step.sent)
+        });
+        self.others = others;
+        results.into_iter().flatten().collect()
     }
 
     /// The other session that follows this step.

@@ -20,15 +20,21 @@ hz_text() { # tag text
   unset hz_l hz_n hz_x hz_y hz_c
   hawiz_text
 }
-hz_look() { # seq tag text
-  hz_skip=
+hz_try() { # seq tag text
   hz_beat
   hz_begin "$1"
   hz_begin "$1" >&2
   (hz_text "$2" "$3") </dev/null
   hz_c=$?
-  hz_end "$1" "$hz_c" >&2
+}
+hz_answer() { # seq [note]
+  hz_end "$1" "$hz_c$2" >&2
   hz_line "@$hz_n.$1>$hz_c$hz_gone"
+}
+hz_look() { # seq tag text
+  hz_skip=
+  hz_try "$@"
+  hz_answer "$1"
 }
 hz_feed() { # seq tag text stdin
   hz_skip=
@@ -37,14 +43,35 @@ hz_feed() { # seq tag text stdin
   hz_begin "$1" >&2
   hz_put "$4" 2>/dev/null | (hz_text "$2" "$3")
   hz_c=$?
-  hz_end "$1" "$hz_c" >&2
-  hz_line "@$hz_n.$1>$hz_c$hz_gone"
+  hz_answer "$1"
 }
 # A check that was sent along with the request before it. With 1 it is left out unless the check
-# before it was true, and so are all that follow.
-hz_ahead() { # seq 0|1 tag text
+# before it was true, and so are all that follow. It is repeated for the given time, until it ends
+# with one of the codes; the first of them means true. Each try is an answer, and says whether
+# another one follows. The pauses are those of `next_retry` in the engine.
+hz_ahead() { # seq 0|1 codes centiseconds tag text
   if [ "$2" = 1 ] && [ "$hz_c" != 0 ]; then hz_skip=1; fi
-  if [ -z "$hz_skip" ]; then hz_look "$1" "$3" "$4"; fi
+  [ -z "$hz_skip" ] || return 0
+  hz_until=0
+  if [ "$4" != 0 ] && [ -z "$hz_failed" ] && hz_clock; then hz_first=$hz_now hz_until=$((hz_now + $4)); fi
+  while :; do
+    hz_try "$1" "$5" "$6"
+    case ,$3, in *",$hz_c,"*) break ;; esac
+    hz_last=$hz_now
+    [ "$hz_until" != 0 ] && [ -z "$hz_gone" ] && hz_clock && [ "$hz_now" -lt "$hz_until" ] || break
+    hz_answer "$1" ' again'
+    hz_x=$(((hz_now - hz_first) / 8)) hz_y=$(((hz_now - hz_last) / 2))
+    hz_x=$((hz_x > hz_y ? hz_x : hz_y))
+    hz_x=$((hz_x > 2 ? hz_x + 100 : 102))
+    sleep "0.${hz_x#1}" 2>/dev/null || hz_until=0
+    hz_clock
+  done
+  hz_answer "$1"
+  hz_c=$((hz_c != ${3%%,*}))
+}
+hz_clock() { # hz_now: centiseconds, small enough for the numbers of mksh
+  { read -r hz_x hz_y </proc/uptime; } 2>/dev/null || return
+  hz_now=$(((${hz_x%.*} - ${hz_zero:=${hz_x%.*}}) * 100 + 1${hz_x#*.}))
 }
 # Text that is not plain ASCII is sent as escapes, because some shells change other bytes. This
 # costs a fork.

@@ -5,7 +5,7 @@
 //! Invariant: an answer is used once, and only if it is less than a second old.
 //!
 //! Over a slow link this saves most round trips: the node checks a change right after its command
-//! has ended, and then whether the next change is needed.
+//! has ended, repeats that check until it is true, and then checks whether the next change is needed.
 
 use super::node_session::{Broken, NodeSession, send_look};
 use super::protocol::{Link, now, random_hex};
@@ -23,8 +23,8 @@ pub struct LooksAhead {
     checks: VecDeque<(NextLook, RunningLook)>,
     /// When the request or the check before the next one had ended. `None`: the answers are useless.
     since: Option<Duration>,
-    /// The exit code of the check before the next one.
-    last_code: Option<i32>,
+    /// Whether the check before the next one was true.
+    was_true: bool,
     /// For how long nobody read the link before the end of the request was read. The answers may be
     /// older by this time.
     unread: Duration,
@@ -32,13 +32,13 @@ pub struct LooksAhead {
 
 impl LooksAhead {
     /// The request that they were sent with has ended.
-    pub fn begin(&mut self, code: Option<i32>) {
-        (self.since, self.last_code) = (Some(now().saturating_sub(self.unread)), code);
+    pub fn begin(&mut self, was_true: bool) {
+        (self.since, self.was_true) = (Some(now().saturating_sub(self.unread)), was_true);
     }
     /// The same for a step that was followed after others.
     pub fn begin_unread(&mut self, unread: Duration) {
         self.unread = unread;
-        self.begin(None);
+        self.begin(false);
     }
     pub fn is_empty(&self) -> bool {
         self.checks.is_empty()
@@ -54,7 +54,10 @@ pub(super) fn send_ahead(link: &mut Link, looks: Vec<NextLook>) {
     let tags: Vec<String> = looks.iter().map(|_| random_hex(8)).collect();
     for (i, (look, tag)) in looks.iter().zip(&tags).enumerate() {
         let needs_true: &[u8] = if look.if_true { b"1" } else { b"0" };
-        send_look(link, "hz_ahead", &[needs_true, tag.as_bytes()], &look.call.sent.script, i + 1 == count);
+        let codes = look.final_codes.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
+        let centiseconds = (look.repeat_for.as_millis() / 10).to_string();
+        let words = [needs_true, codes.as_bytes(), centiseconds.as_bytes(), tag.as_bytes()];
+        send_look(link, "hz_ahead", &words, &look.call.sent.script, i + 1 == count);
     }
     link.ahead = LooksAhead::default();
     for (i, (look, tag)) in looks.into_iter().zip(tags).enumerate() {
@@ -79,9 +82,9 @@ impl NodeSession {
         }
         if let Ok(link) = self.idle_channel() {
             // The node may have left out the last checks of an earlier request.
-            link.queue_before(b"hz_skip=");
+            link.queue_before(b"hz_skip= hz_failed=");
             send_ahead(link, looks);
-            link.ahead.begin(None);
+            link.ahead.begin(false);
             link.send();
         }
     }
@@ -114,7 +117,7 @@ impl NodeSession {
         let ahead = &mut self.link.as_mut()?.ahead;
         let (look, running) = ahead.checks.pop_front()?;
         // The node leaves out all that follow (`hz_ahead`).
-        if look.if_true && ahead.last_code != Some(0) {
+        if look.if_true && !ahead.was_true {
             ahead.checks.clear();
             return None;
         }
@@ -124,7 +127,7 @@ impl NodeSession {
         };
         if let Some(link) = &mut self.link {
             let is_useful = link.ahead.since.is_some();
-            link.ahead.begin(reply.code);
+            link.ahead.begin(reply.code.is_some_and(|code| look.final_codes.first() == Some(&code)));
             if !is_useful {
                 link.ahead.forget();
             }

@@ -286,6 +286,31 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
         }
         results
     }
+    /// Gives each node all its requests at once, the nodes in parallel. The results have the order of
+    /// the requests; `None` stands for an unknown node.
+    fn by_node<T: Sync, R: Send>(
+        &mut self,
+        requests: &[T],
+        node_of: impl Fn(&T) -> &String,
+        action: impl Fn(&mut NodeSession, &[&T]) -> Vec<R> + Sync,
+    ) -> Vec<Option<R>> {
+        let mut nodes: Vec<(&str, Vec<usize>)> = Vec::new();
+        for (i, node) in requests.iter().map(node_of).enumerate() {
+            match nodes.iter_mut().find(|(known, _)| known == node) {
+                Some((_, indices)) => indices.push(i),
+                None => nodes.push((node, vec![i])),
+            }
+        }
+        let work = nodes.iter().map(|(node, indices)| (*node, indices.as_slice()));
+        let of_nodes = self.on_each_node(work, |session, indices| {
+            action(session, &indices.iter().map(|i| &requests[*i]).collect::<Vec<_>>())
+        });
+        let mut results: Vec<Option<R>> = requests.iter().map(|_| None).collect();
+        for ((_, indices), of_node) in nodes.iter().zip(of_nodes) {
+            indices.iter().zip(of_node.into_iter().flatten()).for_each(|(i, result)| results[*i] = Some(result));
+        }
+        results
+    }
     /// Sends the same request to several nodes in parallel.
     fn try_on_nodes<R: Send>(
         &mut self,
@@ -344,23 +369,8 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> NodeClient for Fleet<P> {
 
     fn look_all(&mut self, calls: &[LookCall]) -> Vec<Result<LookReply, Unreachable>> {
         // All checks of one node go in one message.
-        let mut nodes: Vec<(&str, Vec<usize>)> = Vec::new();
-        for (i, call) in calls.iter().enumerate() {
-            match nodes.iter_mut().find(|(node, _)| *node == call.node) {
-                Some((_, indices)) => indices.push(i),
-                None => nodes.push((&call.node, vec![i])),
-            }
-        }
-        let calls_at = |indices: &[usize]| indices.iter().map(|i| &calls[*i]).collect::<Vec<_>>();
-        let replies_by_node = self
-            .on_each_node(nodes.iter().map(|(node, indices)| (*node, indices.as_slice())), |session, indices| {
-                session.look_all(&calls_at(indices))
-            });
-        let mut replies: Vec<_> = calls.iter().map(|call| Err(unknown_node(&call.node))).collect();
-        for ((_, indices), node_replies) in nodes.iter().zip(replies_by_node) {
-            indices.iter().zip(node_replies.into_iter().flatten()).for_each(|(i, reply)| replies[*i] = reply);
-        }
-        replies
+        let replies = self.by_node(calls, |call| &call.node, NodeSession::look_all).into_iter();
+        replies.zip(calls).map(|(reply, call)| reply.unwrap_or_else(|| Err(unknown_node(&call.node)))).collect()
     }
 
     fn lock(&mut self, node: &str, run: &str, marker: &str, holder: &str) -> Result<LockResult, Unreachable> {
@@ -434,9 +444,7 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> NodeClient for Fleet<P> {
     fn start_all(&mut self, steps: &[StepStart]) -> Vec<StartResult> {
         let is_started = |s: &&mut NodeSession| steps.iter().any(|step| step.node == s.connector.node.name);
         self.sessions.iter_mut().filter(|s| !is_started(s)).for_each(NodeSession::forget_looks_ahead);
-        let results = self.on_each_node(steps.iter().map(|step| (step.node.as_str(), step)), |session, step| {
-            session.start_with_others(&step.claim, &step.sent, steps)
-        });
+        let results = self.by_node(steps, |step| &step.node, NodeSession::start_together);
         let unknown = || StartResult::Refused(Refusal::Other("the plan has no such node".into()));
         results.into_iter().map(|result| result.unwrap_or_else(unknown)).collect()
     }

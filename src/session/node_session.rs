@@ -367,6 +367,9 @@ impl NodeSession {
         let began = now();
         match stream::look(link.as_mut().expect("it was sent there"), &mut running, deadline, &mut output) {
             Ok(Some(code)) => {
+                if let Some(next) = running.next_try() {
+                    return self.read_look(next, deadline);
+                }
                 self.taken_by = running.lock_taken_by().or_else(|| self.taken_by.take());
                 self.lock_confirmed = began;
                 let problem = code.is_none().then(|| "`sh` did not understand the text, nothing of it ran".into());
@@ -418,7 +421,7 @@ impl NodeSession {
                 match self.read_look(running, call.deadline) {
                     Ok(reply) => {
                         if let Some(link) = self.link.as_mut().filter(|_| !is_busy) {
-                            link.ahead.begin(reply.code);
+                            link.ahead.begin(reply.code == Some(0));
                         }
                         replies.push(Ok(reply));
                     }

@@ -20,8 +20,8 @@ const MAX_PARALLEL: usize = 64;
 type NodeJob<'s, W> = (&'s mut NodeSession, Vec<(usize, W)>);
 
 /// Runs the work of each session in order. The result is `None` if the session does not exist.
-pub fn run_parallel<W: Send, R: Send>(
-    sessions: &mut [NodeSession],
+pub fn run_parallel<'s, W: Send, R: Send>(
+    sessions: impl IntoIterator<Item = &'s mut NodeSession>,
     work: Vec<(Option<usize>, W)>,
     action: impl Fn(&mut NodeSession, W) -> R + Sync,
 ) -> Vec<Option<R>> {
@@ -33,14 +33,14 @@ pub fn run_parallel<W: Send, R: Send>(
 pub type Beside<'a> = &'a mut dyn FnMut(&dyn Fn() -> bool);
 
 /// The same with something else to do on the caller's thread meanwhile.
-pub fn run_parallel_beside<W: Send, R: Send>(
-    sessions: &mut [NodeSession],
+pub fn run_parallel_beside<'s, W: Send, R: Send>(
+    sessions: impl IntoIterator<Item = &'s mut NodeSession>,
     work: Vec<(Option<usize>, W)>,
     action: impl Fn(&mut NodeSession, W) -> R + Sync,
     beside: Option<Beside>,
 ) -> Vec<Option<R>> {
     let mut out: Vec<Option<R>> = work.iter().map(|_| None).collect();
-    let mut jobs: Vec<NodeJob<W>> = sessions.iter_mut().map(|session| (session, Vec::new())).collect();
+    let mut jobs: Vec<NodeJob<W>> = sessions.into_iter().map(|session| (session, Vec::new())).collect();
     for (position, (session, item)) in work.into_iter().enumerate() {
         if let Some(session) = session {
             jobs[session].1.push((position, item));

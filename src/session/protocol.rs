@@ -291,6 +291,10 @@ impl Link {
             }
         }
     }
+    /// Returns whether the answer to the last call has arrived, without taking it.
+    pub fn has_answered(&mut self) -> bool {
+        self.pump(Duration::ZERO).is_ok() && find_bytes(&self.out, &[&self.mark()[..], b">"].concat(), 0).is_some()
+    }
     /// Returns whether the node has closed the link. Only for a link without an open call.
     pub fn is_finished(&mut self) -> bool {
         self.pump(Duration::ZERO).is_err()

@@ -84,7 +84,11 @@ impl NodeSession {
             let Some(answer) = arrived else { return };
             self.lock_asked = None;
             self.store_lock_answer(Ok(String::from_utf8_lossy(&answer).into_owned()), asked);
-        } else if now().saturating_sub(self.lock_confirmed) > LOCK_FRESHNESS / 2 && link.ahead.is_empty() {
+        } else if now().saturating_sub(self.lock_confirmed) > LOCK_FRESHNESS / 2
+            && (link.ahead.is_empty() || link.has_answered())
+        {
+            // The step on the other node has made these answers useless.
+            link.ahead = Default::default();
             link.call("hz_ours", &[]);
             link.send();
             self.lock_asked = Some(now());

@@ -69,7 +69,7 @@ hz_lead() { # cap, - when there is nothing to read: becomes the leader
 hz_start() { # seq run generation hash text stdin secret cap
   hz_gen=$hz_state/lock/$3
   hz_d=$hz_gen/$4
-  hz_skip=
+  hz_skip='' hz_failed=1
   hz_begin "$1"
   hz_beat
   if [ -n "$hz_torn" ]; then hz_torn='' && hz_line "@$hz_n.$1~"; fi
@@ -85,6 +85,9 @@ hz_start() { # seq run generation hash text stdin secret cap
   else
     hz_line "$6" | hz_lead "$8" '' | (hz_follow "$1")
   fi
+  # The checks that follow do not wait for the effect of a command that has failed.
+  hz_f=$hz_d
+  if hz_code && [ "$hz_c" = 0 ]; then hz_failed=; fi
 }
 # Passes on the output of the step while it runs, then its exit code.
 hz_flow() { # seq

@@ -113,6 +113,11 @@ impl RunningLook {
     pub fn lock_taken_by(&self) -> Option<String> {
         (!self.out.rest.is_empty()).then(|| self.out.rest.clone())
     }
+    /// Returns the next try of this check, if the node has announced one.
+    pub fn next_try(&self) -> Option<RunningLook> {
+        let mark = self.out.end.strip_suffix(b">")?;
+        (self.err.rest == "again").then(|| RunningLook { tag: self.tag.clone(), ..RunningLook::new(mark, "") })
+    }
     /// Returns the exit code when both streams have ended. `Some(None)`: the shell could not parse
     /// the text, so nothing of it ran.
     pub fn exit_code(&self) -> Option<Option<i32>> {

@@ -38,6 +38,7 @@ mod playbook_brest; // the shipped playbook for Brest
 mod playbook_format; // mistakes in a playbook are reported at their place
 mod playbook_osmh; // the shipped playbook for OS Management Hub
 mod playbook_xcat; // the shipped playbook for xCAT
+mod polling;
 mod prompt_pty; // keys at a prompt
 mod readme; // README and docs are true
 mod replicated; // an active node and its standbys

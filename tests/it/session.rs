@@ -818,12 +818,42 @@ fn leaves(w: &TestNode, word: &str, code: i32) -> LookCall {
     LookCall { node: "n".into(), sent: sent(script), deadline: SOON }
 }
 
+fn next_look(call: &LookCall, if_true: bool, true_code: i32, repeat_for: Duration) -> NextLook {
+    NextLook { call: call.clone(), if_true, final_codes: vec![true_code], repeat_for }
+}
+
+#[test]
+fn the_node_repeats_a_check_until_it_is_true_unless_the_command_has_failed() {
+    for_each_shell(|w| {
+        let (mut fleet, hello) = w.locked();
+        let file = w.dir.join("ran");
+        // A check with `not`: its third try is true, and ends with 1.
+        let script = format!("echo try >>{0}; n=$(grep -c try {0}); echo $n; [ $n -lt 3 ]", file.display());
+        let (slow, next) = (LookCall { node: "n".into(), sent: sent(script), deadline: SOON }, leaves(w, "next", 0));
+        let cases = [("true", "3\n", "try\ntry\ntry\nnext\n"), ("false", "1\n", "try\n")];
+        for (command, answer, ran) in cases {
+            fleet.look_ahead("n", vec![next_look(&slow, false, 1, SOON), next_look(&next, true, 0, Duration::ZERO)]);
+            run(&mut fleet, &claim(&hello.boot, command, 1), &sent(command));
+            let reply = fleet.look_all(std::slice::from_ref(&slow)).remove(0).expect("a session");
+            assert_eq!(reply.out.to_display(), answer, "{}", w.shell);
+            fleet.look("n", &sent("true"), SOON).expect("a session");
+            assert_eq!(std::fs::read_to_string(&file).expect("the check wrote it"), ran, "{}", w.shell);
+            std::fs::remove_file(&file).expect("it is ours");
+        }
+        // A check that stays false is answered when its time is over.
+        let never = leaves(w, "never", 1);
+        fleet.look_ahead("n", vec![next_look(&never, false, 0, Duration::from_millis(100))]);
+        run(&mut fleet, &claim(&hello.boot, "last", 1), &sent("true"));
+        assert_eq!(fleet.look_all(&[never]).remove(0).expect("a session").code, Some(1), "{}", w.shell);
+    });
+}
+
 #[test]
 fn the_node_checks_a_step_at_its_end_without_being_asked_again() {
     for_each_shell(|w| {
         let (mut fleet, hello) = w.locked();
         let ran = || std::fs::read_to_string(w.dir.join("ran")).unwrap_or_default();
-        let ahead = |call: &LookCall, if_true| NextLook { call: call.clone(), if_true };
+        let ahead = |call: &LookCall, if_true| next_look(call, if_true, 0, Duration::ZERO);
         let (done, next, no, never) =
             (leaves(w, "done", 0), leaves(w, "next", 0), leaves(w, "no", 1), leaves(w, "never", 0));
         let all = vec![ahead(&done, false), ahead(&next, true), ahead(&no, true), ahead(&never, true)];
@@ -908,13 +938,17 @@ fn records_of_finished_runs_are_pruned_after_30_days_and_no_others() {
             let file = std::fs::File::open(w.state().join(file)).expect("it is kept");
             file.set_modified(then).expect("it is ours");
         };
-        age("run.r/finished", 29);
-        age("run.unfinished/marker", 400);
-        assert_eq!(fleet.lock("n", "next", "m", "me"), Ok(LockResult::Ours));
-        assert!(w.state().join("run.r").exists(), "{}", w.shell);
+        let mut finish = |run: &str| {
+            assert_eq!(fleet.lock("n", run, "m", "me"), Ok(LockResult::Ours));
+            fleet.unlock("n", run).expect("ours");
+        };
+        finish("younger");
         age("run.r/finished", 40);
-        assert_eq!(fleet.lock("n", "next", "m", "me"), Ok(LockResult::Ours));
-        assert!(!w.state().join("run.r").exists() && w.state().join("run.unfinished").exists(), "{}", w.shell);
+        age("run.younger/finished", 29);
+        age("run.unfinished/marker", 400);
+        finish("20300101-first-of-its-day");
+        wait_until("the old record is removed", || (!w.state().join("run.r").exists()).then_some(()));
+        assert!(w.state().join("run.younger").exists() && w.state().join("run.unfinished").exists(), "{}", w.shell);
     });
 }
 

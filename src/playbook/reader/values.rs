@@ -253,6 +253,20 @@ impl FromToml for DurationText {
     }
 }
 
+/// A time that may also be in milliseconds: an integer with `ms`, `s`, `m` or `h`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct IntervalText(pub Duration);
+
+impl FromToml for IntervalText {
+    fn read(key: &str, value: TomlValue<'_>, r: &mut Reader) -> Option<Self> {
+        let digits = value.get_ref().as_str().and_then(|text| spelling::trim(text).strip_suffix("ms"));
+        match digits.and_then(|digits| duration(&format!("{digits}s"))) {
+            Some(thousandfold) => Some(IntervalText(thousandfold / 1000)),
+            None => DurationText::read(key, value, r).map(|time| IntervalText(time.0)),
+        }
+    }
+}
+
 /// A table with any keys, in the order of the file.
 #[derive(Clone, Debug)]
 pub(crate) struct TomlMap<T>(pub OrderedTable<T>);
