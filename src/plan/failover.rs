@@ -90,10 +90,11 @@ impl Plan {
     /// those at the head of the target's activation that can refuse.
     ///
     /// Some checks are false as long as the source is active. Checks of address owners are
-    /// therefore left out. The playbook excludes others with `early = false`.
+    /// therefore left out. The playbook excludes others with `early = false`. If the failover
+    /// prepares something first, a check may depend on that, so it needs `early = true`.
     pub fn preflight_checks(&self) -> Vec<&Step> {
         let Some(from) = self.source() else { return Vec::new() };
-        let (mut source_gives_up, mut out) = (false, Vec::new());
+        let (mut source_gives_up, mut is_prepared, mut out) = (false, false, Vec::new());
         for stage in &self.stages {
             let takes_over = stage.of.is_some() && stage.of == self.target;
             for step in &stage.steps {
@@ -101,7 +102,9 @@ impl Plan {
                     || self.fence_of(from).is_some_and(|f| f.steps.contains(&step.instance));
                 match step.is_change() {
                     true if of_source => source_gives_up = true,
+                    true if !source_gives_up && !takes_over => is_prepared |= !step.temporary,
                     true => return out,
+                    false if is_prepared && step.early != Some(true) => {}
                     false if source_gives_up && takes_over && !of_source && preflight_checks(stage, step, from) => {
                         out.push(step)
                     }

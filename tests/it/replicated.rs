@@ -85,6 +85,44 @@ fn status_tells_standbys_from_nodes_that_are_down() {
 }
 
 #[test]
+fn a_primary_that_has_only_its_address_is_no_service() {
+    let address =
+        "[[inactive.step]]\nname = \"has no address\"\ncheck.sh = 'test ! -e \"$w/$node/address\"'\n[[standby]]";
+    let cluster = cluster(&PLAYBOOK.replace("[[standby]]", address));
+    cluster.write_file("w/a/address", "");
+    cluster.write_file("w/b/follows", "no lag");
+    cluster.hawiz(&["status"]).exits_with(4).prints("a is active only in part").prints("hawiz activate --on a");
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
+    cluster.hawiz(&["status"]).exits_with(0);
+}
+
+#[test]
+fn status_names_the_command_for_a_former_primary_whose_peers_are_silent() {
+    let cluster = cluster(PLAYBOOK);
+    cluster.hawiz(&["activate", "--on", "b", "--yes"]).exits_with(0);
+    std::fs::remove_file(cluster.dir.join("w/b/active")).expect("it was active");
+    cluster.write_file("off", "");
+    cluster.hawiz(&["status"]).exits_with(7).prints("If no other node has taken over:  hawiz activate --on b");
+}
+
+#[test]
+fn the_target_is_checked_first_although_the_failover_begins_with_a_change() {
+    for (of_change, of_check) in [("temporary = true", ""), ("", "early = true")] {
+        let check = format!("[[activate.step]]\nname = \"Fit\"\ncheck.sh = 'false'\n{of_check}\n[[activate.step]]");
+        let failover = format!(
+            "[[failover]]\nstage = \"First\"\non = \"to\"\n[[failover.step]]\n{}\
+             [[failover]]\nuse = \"deactivate\"\ntarget = \"from\"\nif.mode = \"planned\"\n\
+             [[failover]]\nuse = \"activate\"\ntarget = \"to\"\n",
+            crate::support::step("Prepare", of_change)
+        );
+        let cluster = cluster(&(PLAYBOOK.replace("[[activate.step]]", &check) + &failover));
+        cluster.write_file("w/a/active", "");
+        cluster.hawiz(&["failover", "--from", "a", "--to", "b", "--yes"]).exits_with(4);
+        assert!(file(&cluster, "w/a/active") && cluster.trace("b").is_empty());
+    }
+}
+
+#[test]
 fn settle_makes_a_lost_node_a_standby_again() {
     let cluster = after_a_power_cut();
     cluster.hawiz(&["settle", "--yes"]).exits_with(0);

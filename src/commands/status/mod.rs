@@ -111,7 +111,7 @@ struct SiteStatus<'a> {
     unfinished: Option<RunSummary>,
     /// Who works on that run now.
     run_holder: Option<String>,
-    /// See [`partly_active_node`].
+    /// See [`partly_active_node`] and [`has_incomplete_primary`].
     is_partly_active: bool,
     /// When the unfinished run began to take the service from the active node.
     gave_up_at: Option<String>,
@@ -150,8 +150,8 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
     let run = state_dir.zip(unfinished.as_ref());
     let run_holder = run.and_then(|(dir, run)| Journal::holder(dir, &run.id).ok().flatten());
     let journal = run.and_then(|(dir, run)| Journal::load(dir, &run.id).ok());
-    let is_partly_active =
-        journal.as_ref().is_some_and(|(plan, records)| partly_active_node(&inspection, plan, records).is_some());
+    let is_partly_active = has_incomplete_primary(&inspection, plan)
+        || journal.as_ref().is_some_and(|(plan, records)| partly_active_node(&inspection, plan, records).is_some());
     let gave_up_at = journal.as_ref().and_then(|(plan, records)| gave_up_at(plan, records));
     let (state, exit) = if plan.exclusive {
         NodesByState::new(&inspection.proof).state(Circumstances {
@@ -232,6 +232,15 @@ fn is_active(status: &PeerStatus) -> bool {
     matches!(status, PeerStatus::Active(_))
 }
 
+/// Whether the active node of a replicated system lacks a part of its role: one of its checks for
+/// *inactive* is true. For example, it has the address, and the boot guard keeps its database down.
+fn has_incomplete_primary(inspection: &Inspection, plan: &Plan) -> bool {
+    let active = NodesByState::new(&inspection.proof).active;
+    let mut steps = plan.proof.iter().filter(|proof| active == [proof.node.as_str()]).flat_map(|proof| &proof.steps);
+    let is_true = |step: &Step| inspection.looks.iter().any(|l| l.step == step.instance && l.answer == LookAnswer::Yes);
+    !plan.standby.is_empty() && steps.any(is_true)
+}
+
 /// The only active node, if an unfinished run has changed just a part of what makes it active.
 fn partly_active_node(inspection: &Inspection, plan: &Plan, records: &[Record]) -> Option<String> {
     let mut active = inspection.proof.iter().filter(|(_, status)| is_active(status)).map(|(node, _)| node);
@@ -260,6 +269,9 @@ impl SiteStatus<'_> {
                 SystemState::CheckFailed => "a check is false".into(),
                 _ => "cannot tell".into(),
             },
+            ([node], []) if self.is_partly_active && self.unfinished.is_none() => {
+                format!("{node} is active only in part: `hawiz activate --on {node}`")
+            }
             ([node], []) if self.is_partly_active => format!("{node} is active only in part: {repair}"),
             ([node], []) => match self.record.as_ref().map_or(0, |r| r.debts.len()) {
                 0 if self.unfinished.is_some() => format!("{node} is active, but a run is not finished: {repair}"),

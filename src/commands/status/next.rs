@@ -68,9 +68,15 @@ impl Situation<'_> {
                     add(format!("Make {node} active"), for_site(format!("activate --on {node}")));
                 }),
             },
+            SystemState::PartlyActive if is_free => self.nodes.active.iter().for_each(|node| {
+                add("Start what is missing".into(), for_site(format!("activate --on {node}")));
+            }),
             SystemState::Unknown if self.is_exclusive => {
                 if let Some(lost) = self.lost_node().filter(|_| is_free) {
                     add(format!("If {lost} is lost"), for_site(format!("failover --from {lost} --unplanned")));
+                } else if let Some(node) = self.last_active.filter(|node| is_free && self.nodes.inactive.contains(node))
+                {
+                    add("If no other node has taken over".into(), for_site(format!("activate --on {node}")));
                 }
             }
             SystemState::CheckFailed => add("See what is missing".into(), for_site("activate --dryrun".into())),

@@ -27,7 +27,7 @@ pub(in crate::commands) enum SystemState {
     CheckFailed,
     /// It cannot be told which node is active.
     Unknown,
-    /// An unfinished run has made one node active only in part.
+    /// One node is active only in part: by an unfinished run, or as the primary of a replicated system.
     PartlyActive,
     NoActiveNode,
     SplitBrain,
