@@ -1,8 +1,8 @@
-//! The playbooks `valkey` and `mariadb` with real servers, and the steps that they plan.
+//! The playbooks `postgres`, `mariadb` and `valkey` with real servers, and the steps that they plan.
 //!
-//! Why it exists: only a real server tells what it does with a write that waits, with a standby that is behind, and with an old primary.
-//! Three servers run in a folder, each in a network of its own, as a user who is not root (`tests/databases`). Where that cannot be had,
-//! the test says "skipped" and why. `HAWIZ_CAMPAIGN=1` adds random failovers under writes (`HAWIZ_SEED`, `HAWIZ_RUNS`).
+//! Only a real server tells what it does with a write that waits, with a standby that is behind, and with an old primary. Three servers
+//! run in a folder, each in a network of its own, as a user who is not root (`tests/databases`). Where this is not possible, the test
+//! prints "skipped" and the reason. systemd, boots and power cuts are in `tests/lab_databases.rs`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -18,7 +18,10 @@ fn has_server(variable: &str, programs: &[&str]) -> bool {
     let own = std::env::var_os(variable).map(PathBuf::from);
     let folders =
         own.into_iter().chain(std::env::split_paths(&path)).chain(["/usr/sbin".into(), "/usr/libexec".into()]);
-    folders.into_iter().any(|dir| programs.iter().any(|program| dir.join(program).exists()))
+    let versions = ["/usr/lib/postgresql", "/usr"].into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    folders
+        .chain(versions.map(|entry| entry.path().join("bin")))
+        .any(|dir| programs.iter().any(|program| dir.join(program).exists()))
 }
 
 /// Why there is no network of one's own here.
@@ -31,21 +34,17 @@ fn no_network() -> Option<String> {
     }
 }
 
-/// The shell functions of a playbook, as hawiz puts them in front of a script.
-fn functions(playbook: &Path) -> String {
-    let text = std::fs::read_to_string(playbook).expect("the playbook is shipped");
-    let parsed: toml::Table = text.parse().expect("the playbook is in order");
-    let functions = parsed["functions"].as_table().expect("it has functions");
-    functions.iter().map(|(name, body)| format!("{name}() {{\n{}\n}}\n", body.as_str().expect("a text"))).collect()
-}
-
-/// Runs `tests/databases/NAME.sh` with servers of its own, to its last line. `campaign`: its number of failovers and its seed.
-fn real_servers(name: &str, campaign: &[String]) {
-    let (variable, programs): (_, &[&str]) = match name {
-        "valkey" => ("HAWIZ_VALKEY", &["valkey-server", "redis-server"]),
-        _ => ("HAWIZ_MARIADB", &["mariadbd"]),
+/// Runs `tests/databases/NAME.sh` with servers of its own, to its last line. `route`: how its client finds the primary.
+fn real_servers(name: &str, route: &str) {
+    let programs_for = |part| match part {
+        "valkey" => vec!["valkey-server", "redis-server"],
+        "mariadb" => vec!["mariadbd"],
+        "dns" => vec!["named"],
+        "vip" => vec!["ip"],
+        other => vec![other],
     };
-    if !has_server(variable, programs) {
+    let variable = format!("HAWIZ_{}", name.to_uppercase());
+    if let Some(programs) = [name, route].map(programs_for).iter().find(|programs| !has_server(&variable, programs)) {
         eprintln!("skipped: there is no {}", programs.join(" and no "));
         return;
     }
@@ -54,20 +53,14 @@ fn real_servers(name: &str, campaign: &[String]) {
         return;
     }
     // (A server's socket has a short path.)
-    let dir = std::env::temp_dir().join(format!("hawiz-{name}{}-{}", campaign.len(), std::process::id()));
+    let dir = std::env::temp_dir().join(format!("hawiz-{name}-{route}-{}", std::process::id()));
     std::fs::create_dir(&dir).expect("a folder of our own");
     let (root, playbook) = (Path::new(ROOT), Path::new(ROOT).join(format!("playbooks/{name}.toml")));
-    std::fs::write(dir.join("functions.sh"), functions(&playbook)).expect("the folder is ours");
     let mut run = Command::new("unshare");
     run.args(APART).arg("sh").arg(root.join(format!("tests/databases/{name}.sh")));
-    // Measurements take a release build; HAWIZ_UNDER_TEST names it.
-    run.arg(std::env::var_os("HAWIZ_UNDER_TEST").unwrap_or_else(|| env!("CARGO_BIN_EXE_hawiz").into()))
-        .arg(&playbook)
-        .arg(&dir)
-        .arg(dir.join("functions.sh"))
-        .args(campaign);
+    run.arg(env!("CARGO_BIN_EXE_hawiz")).arg(&playbook).arg(&dir).arg(route);
     let out = run.stdin(Stdio::null()).output().expect("it ran a moment ago");
-    // (Only the campaign has one.)
+    // Only a router has one.
     let log = std::fs::read_to_string(dir.join("log")).unwrap_or_default();
     std::fs::remove_dir_all(&dir).expect("the folder is ours");
     let said = String::from_utf8_lossy(&out.stdout);
@@ -78,44 +71,36 @@ fn real_servers(name: &str, campaign: &[String]) {
         String::from_utf8_lossy(&out.stderr),
         log.lines().rev().take(60).collect::<Vec<_>>().into_iter().rev().collect::<Vec<_>>().join("\n")
     );
-    said.lines().filter(|line| line.starts_with("== longest") || line.starts_with("| ")).for_each(|l| eprintln!("{l}"));
 }
 
 #[test]
-fn three_valkey_servers_hand_over_lose_a_primary_and_get_it_back() {
-    real_servers("valkey", &[]);
+fn three_postgres_servers_hand_over_lose_a_primary_and_get_it_back() {
+    real_servers("postgres", "vip");
 }
 
 #[test]
 fn three_mariadb_servers_hand_over_lose_a_primary_and_get_it_back() {
-    real_servers("mariadb", &[]);
+    real_servers("mariadb", "vip");
 }
 
-/// `HAWIZ_CAMPAIGN=1`: prints how, from where to where, seconds without an acknowledged write, lost writes, and the load of the machine.
 #[test]
-fn random_failovers_lose_no_write_but_what_a_power_cut_takes() {
-    if std::env::var_os("HAWIZ_CAMPAIGN").is_none_or(|v| v != "1") {
-        eprintln!("skipped: HAWIZ_CAMPAIGN=1 asks for it");
-        return;
-    }
-    let value = |name: &str, default: &str| std::env::var(name).unwrap_or_else(|_| default.into());
-    for name in ["valkey", "mariadb"] {
-        if std::env::var("HAWIZ_DATABASE").is_ok_and(|only| only != name) {
-            continue;
-        }
-        eprintln!("== {name}");
-        real_servers(name, &[value("HAWIZ_RUNS", "20"), value("HAWIZ_SEED", "1")]);
-    }
+fn three_valkey_servers_hand_over_lose_a_primary_and_get_it_back() {
+    real_servers("valkey", "vip");
 }
 
-/// `HAWIZ_CAMPAIGN=1`: hawiz, a shell script and Sentinel take turns.
 #[test]
-fn a_planned_failover_of_valkey_beside_sentinel() {
-    if std::env::var_os("HAWIZ_CAMPAIGN").is_none_or(|v| v != "1") {
-        eprintln!("skipped: HAWIZ_CAMPAIGN=1 asks for it");
-        return;
-    }
-    real_servers("valkey", &["beside".into(), std::env::var("HAWIZ_RUNS").unwrap_or_else(|_| "10".into())]);
+fn clients_of_postgres_follow_by_dns() {
+    real_servers("postgres", "dns");
+}
+
+#[test]
+fn clients_of_postgres_follow_by_haproxy() {
+    real_servers("postgres", "haproxy");
+}
+
+#[test]
+fn clients_of_postgres_follow_by_pgbouncer() {
+    real_servers("postgres", "pgbouncer");
 }
 
 /// What hawiz says of a site file that is shipped.
@@ -170,4 +155,9 @@ fn valkey_is_planned_as_recorded() {
 #[test]
 fn mariadb_is_planned_as_recorded() {
     is_planned_as_recorded("mariadb", ["db1", "db2"], &["clone"]);
+}
+
+#[test]
+fn postgres_is_planned_as_recorded() {
+    is_planned_as_recorded("postgres", ["pg1", "pg2"], &["clone"]);
 }

@@ -11,6 +11,9 @@
 
 #[path = "lab/campaign.rs"]
 mod campaign;
+#[path = "lab/client.rs"]
+#[allow(dead_code, reason = "other databases are another suite's")]
+mod client;
 #[path = "lab/control_host.rs"]
 mod control_host;
 #[path = "lab/fault.rs"]
@@ -50,7 +53,7 @@ fn a_service_that_is_handed_over_loses_no_row_and_is_never_active_twice() {
     let [one, two] = stations(&lab, NodeAccess::Ssh, "service.toml");
     one.say(&["activate", "--on", "xcatmn1", "--yes"]).exits_with(0);
     let observer = Observer::new(&lab);
-    let writer = Writer::new(&lab);
+    let writer = Writer::new(&lab, crate::client::Database::Postgres);
     writer.next(PATIENCE);
     // There from one control host, and back from the other, which knows nothing of the first one's runs.
     for (station, from, to) in [(&one, "xcatmn1", "xcatmn2"), (&two, "xcatmn2", "xcatmn1")] {

@@ -91,13 +91,19 @@ pub(super) fn disown(p: &Record, fill: &dyn ParamResolver) -> Result<Recipe, Str
     ))
 }
 
-/// Returns the arguments, and their part of a template.
-fn guard<'a>(p: &Guard, fill: &'a dyn ParamResolver) -> Result<(CheckedParams<'a>, String), String> {
-    let mut args = CheckedParams::new(fill);
-    let name = args.take_param("name", &p.name, ParamShape::Name)?.ok_or("`name` must be known before the run")?;
+/// Reads the name of a guard, which becomes part of file names.
+pub(super) fn take_name(args: &mut CheckedParams, name: &Param) -> Result<(), String> {
+    let name = args.take_param("name", name, ParamShape::Name)?.ok_or("`name` must be known before the run")?;
     if name.starts_with('.') || name.contains(|c: char| !c.is_ascii_alphanumeric() && !"_.-".contains(c)) {
         return Err(format!("`name` may hold letters, digits, `_`, `-` and `.` (not first): {name}"));
     }
+    Ok(())
+}
+
+/// Returns the arguments, and their part of a template.
+fn guard<'a>(p: &Guard, fill: &'a dyn ParamResolver) -> Result<(CheckedParams<'a>, String), String> {
+    let mut args = CheckedParams::new(fill);
+    take_name(&mut args, &p.name)?;
     args.take_param("record", &p.record, ParamShape::Path)?;
     node(&mut args)?;
     let mount = if args.take_optional("mount", &p.mount, ParamShape::Path)? { "@mount@" } else { "''" };
@@ -112,11 +118,16 @@ pub(super) fn guarded(p: &Guard, fill: &dyn ParamResolver) -> Result<Value, Stri
 
 pub(super) fn install(p: &Guard, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     let (args, words) = guard(p, fill)?;
-    Ok(Recipe::plain(
-        args.fill_look(&format!("boot_guarded {words}")),
+    Ok(installed(&args, &format!("boot_guarded {words}"), &format!("guard_wanted {words}")))
+}
+
+/// The change that installs a guard. `done` prints its present files, `wanted` the new ones.
+pub(super) fn installed(args: &CheckedParams, done: &str, wanted: &str) -> Recipe {
+    Recipe::plain(
+        args.fill_look(done),
         args.fill_change(&format!(
-            "_files=$(guard_wanted {words})\nprintf '%s\\n' \"$_files\" | guard_lay @name@\nsystemctl daemon-reload"
+            "_files=$({wanted})\nprintf '%s\\n' \"$_files\" | guard_lay @name@\nsystemctl daemon-reload"
         )),
         RecipeUndo::Run(args.fill_change("printf %s \"$before\" | guard_lay @name@\nsystemctl daemon-reload")),
-    ))
+    )
 }

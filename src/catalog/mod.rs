@@ -24,8 +24,10 @@ mod host;
 mod library;
 pub mod network;
 mod params;
+mod peer_guard;
 mod remote;
 mod resource;
+mod route;
 mod service;
 mod storage;
 
@@ -171,6 +173,8 @@ catalogue! {
         "ip-present" IpPresent(network::Present) => network::present,
         /// No other machine uses the address. Also true if this node has it.
         "ip-free" IpFree(network::Free) => network::free,
+        /// The node has an interface in the network of the address. Prints the interface and the prefix length, for `capture`.
+        "ip-interface" IpInterface(network::Interface) => network::interface,
         /// The path is a mount point.
         "mounted" Mounted(storage::Mounted) => storage::mounted,
         /// The path exists and leads to the given place, if all links are followed.
@@ -261,6 +265,8 @@ catalogue! {
         "disown" Disown(guard::Record) => guard::disown,
         /// Let systemd start the units only while this node owns the system, at boot and by hand. If the owner cannot be read, the units stay down. Undo restores the previous guard. Skipped on nodes without systemd.
         "boot-guard" BootGuard(guard::Guard) => guard::install,
+        /// Let systemd start a former primary only if all other nodes answer, and none is the primary or has newer data. Undo restores the previous guard. Skipped on nodes without systemd.
+        "peer-guard" PeerGuard(peer_guard::PeerGuard) => peer_guard::install,
         /// Stop sending new connections to the server. Existing ones continue. Undo restores its state. Refused if no other server of the backend is up.
         "haproxy-drain" HaproxyDrain(haproxy::Kept) => haproxy::drain,
         /// Wait until a drained server has no connections left, at most for the given time. If no other server is up any more, this one gets new connections again at once, and the step fails. There is nothing to undo.
@@ -273,6 +279,16 @@ catalogue! {
         "haproxy-cut" HaproxyCut(haproxy::Server) => haproxy::cut,
         /// Reload the configuration of HAProxy. Servers that are out of service stay out. Refused if a backend would have no other server. There is nothing to undo.
         "haproxy-load" HaproxyLoad(haproxy::Load) => haproxy::load,
+        /// Send all connections of the backend to this server. The others go into maintenance and lose their sessions. Undo restores their states.
+        "haproxy-only" HaproxyOnly(haproxy::Kept) => route::haproxy_only,
+        /// Give the name this address and no other of its family, by a dynamic update. Undo restores the previous records.
+        "dns-record" DnsRecord(route::DnsRecord) => route::dns_record,
+        /// Let new queries of the database wait in PgBouncer. Running ones get 5 seconds. Undo resumes it.
+        "pgbouncer-pause" PgbouncerPause(route::Pool) => route::pgbouncer_pause,
+        /// End the pause of the database in PgBouncer. Undo pauses it.
+        "pgbouncer-resume" PgbouncerResume(route::Pool) => route::pgbouncer_resume,
+        /// Set the host of the database in PgBouncer's configuration, and reload it. Undo restores the previous host.
+        "pgbouncer-host" PgbouncerHost(route::PoolHost) => route::pgbouncer_host,
         /// Cut the power of a node with the fence agents of the site file: switch every device off, then check that each one reports `off`. Runs on this machine and cannot be undone.
         "fence" Fence(FenceParams) => |_: &FenceParams, _: &dyn ParamResolver| Err("its commands come from `[nodes.X.fence]` of the site file".into()),
     }

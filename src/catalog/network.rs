@@ -34,6 +34,18 @@ pub struct Free {
     pub dev: Param,
 }
 
+/// An address whose interface is to be found.
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Interface {
+    /// The address, without prefix.
+    pub address: Param,
+    /// The interface to print. If left out or empty, it is found on the node.
+    pub dev: Option<Param>,
+    /// The prefix length to print. If left out or empty, it is found on the node.
+    pub prefix: Option<Param>,
+}
+
 /// An address to add.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -101,6 +113,14 @@ pub(super) fn free(p: &Free, fill: &dyn ParamResolver) -> Result<Value, String> 
     args.take_param("dev", &p.dev, ParamShape::Device)?;
     Ok(args
         .fill_look(&family(address.as_deref()).pick("arping_free @address@ @dev@", "neighbour_free @address@ @dev@")))
+}
+
+pub(super) fn interface(p: &Interface, fill: &dyn ParamResolver) -> Result<Value, String> {
+    let mut args = CheckedParams::new(fill);
+    args.take_param("address", &p.address, ParamShape::Address)?;
+    let dev = if args.take_optional("dev", &p.dev, ParamShape::Device)? { "@dev@" } else { "''" };
+    let prefix = if args.take_optional("prefix", &p.prefix, ParamShape::Prefix)? { "@prefix@" } else { "''" };
+    Ok(args.fill_look(&format!("address_interface @address@ {dev} {prefix}")))
 }
 
 const ADD_4: &str = "

@@ -110,6 +110,10 @@ impl Planner<'_> {
         };
         let (bound, wrong) = match canonical(input, bound) {
             Ok(bound) => (bound, None),
+            // An empty value in `default-for` makes the input optional for that case, whatever its kind.
+            Err((Binding::Value(v), ..)) if v.is_empty() && matches!(origin, ValueOrigin::Playbook(_)) => {
+                (Binding::Value(v), None)
+            }
             Err((bound, why, hint)) => (bound, Some((why, hint))),
         };
         if let Some((why, hint)) = wrong {

@@ -182,6 +182,9 @@ impl<'a> Scope<'a> {
                     Err(format!("`{var}` is not a variable of any node"))
                 }
             }
+            Some(Binding::List(_)) if matches!(base, "all" | "peers") => self
+                .resolve_dollar(&format!("{base}_{var}"))?
+                .ok_or_else(|| format!("`{var}` is not a variable of any node")),
             Some(_) => Err(format!("`{base}` is not a node, so `{{{base}.{var}}}` means nothing")),
             None => Err(self.unknown(base)),
         }

@@ -1,9 +1,8 @@
 #!/bin/sh
-# mariadb.sh HAWIZ PLAYBOOK DIR FUNCTIONS [RUNS SEED]: three servers hand over, lose a primary and get it back.
+# mariadb.sh HAWIZ PLAYBOOK DIR: three servers hand over, lose a primary and get it back.
 #
-# Why it exists: only a real server tells what its log has, and whom it lets follow. FUNCTIONS: the shell functions of the playbook. The
-# boot guard is among them, and it needs no systemd to be tried.
-hawiz=$1 playbook=$2 dir=$3 functions=$4
+# Only a real server tells what its log has, and whom it lets follow.
+hawiz=$1 playbook=$2 dir=$3
 . "${0%/*}/net.sh"
 export HAWIZ_SECRET_REPL_PASSWORD='it"s: a \secret'"'"
 
@@ -47,30 +46,15 @@ hz activate --on a --yes
 put 1000001
 for node in b c; do typed clone/copy-the-primary-to-target "$node" run clone --on "$node" --yes; done
 
-if [ $# = 6 ]; then
-  numbers() { sql "$1" "select n from app.written"; }
-  writable() { [ "$(sql "$1" "select @@read_only")" = 0 ]; }
-  rejoin() {
-    hz run rejoin --on "$1" --yes || typed clone/copy-the-primary-to-target "$1" run clone --on "$1" --yes
-  }
-  campaign "$5" "$6"
-  say "well done"
-  exit
-fi
+say "after a deactivation an administrator cannot write either; a rollback ends that"
+hz deactivate --on a --yes
+if sql a "insert into app.written values (1000009)"; then exit 1; fi
+refused 9 "rolled back" rollback "$(ls "$dir/state/runs" | grep deactivate)" --yes
 
 say "planned failover: no acknowledged write is lost"
-write_on &
-writer=$!
-next_write
-hz failover --from a --to b --yes
-next_write
-: >"$dir/enough"
-wait "$writer"
+while_writing hz failover --from a --to b --yes
 hz status
-sql b "select n from app.written" | sort >"$dir/has"
-cut -d ' ' -f 2 "$dir/acknowledged" | sort | comm -23 - "$dir/has" >"$dir/lost"
-[ ! -s "$dir/lost" ]
-say "longest time without an acknowledged write: $(longest_gap 0) s"
+sql b "select n from app.written" | nothing_is_lost
 
 say "c loses its network, then b; what only b has is lost with its power"
 cut_off c
@@ -84,21 +68,8 @@ refused 4 "a has more than c" failover --from b --to c --unplanned --attest b --
 hz failover --from b --to a --unplanned --attest b --yes
 put 1000004
 
-say "b comes back: its boot guard keeps it down; it has a transaction of its own, so it gets a copy"
+say "b comes back: it has a transaction of its own, so it gets a copy"
 connect b
-guard() { # NODE PEER...: what the boot guard says before the server starts
-  node=$1
-  shift
-  peers=$(for peer; do echo "$peer $(address "$peer")"; done)
-  { cat "$functions"; printf 'node=%s node_defaults=%s node_settings=%s node_login=%s node_unit= port=3306\nmy_guard "%s"\n' \
-    "$node" "$dir/$node/my.cnf" "$dir/$node/conf.d/hawiz.cnf" "$dir/$node/login.cnf" "$peers"; } | sh -eu >"$dir/guard"
-  in_net "$node" sh "$dir/guard" 2>&1
-}
-! guard b a c >"$dir/said"
-grep -F "a is the primary. To make this node a standby: hawiz run rejoin --on b" "$dir/said"
-! guard b c >"$dir/said"
-grep -F "c has transactions of another primary" "$dir/said"
-guard a b c | grep -F "MariaDB may start: c is a standby"
 refused 6 "hawiz run clone --on b" run rejoin --on b --yes
 typed clone/copy-the-primary-to-target b run clone --on b --yes
 hz settle --yes

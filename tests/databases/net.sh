@@ -59,15 +59,12 @@ connect() { # NODE
   ip link set "to-$1" up
 }
 
-write_on() { # writes numbers until $dir/enough exists; each acknowledged one is logged with its time
+write_on() { # writes numbers until $dir/enough exists; each acknowledged one is logged
   n=0
   while [ ! -e "$dir/enough" ]; do
     n=$((n + 1))
-    if put "$n" 2>>"$dir/put.log"; then printf '%s %s\n' "$(date +%s.%N)" "$n" >>"$dir/acknowledged"; else ip neigh flush dev br0; fi
+    if put "$n" 2>>"$dir/put.log"; then echo "$n" >>"$dir/acknowledged"; else ip neigh flush dev br0; fi
   done
-}
-longest_gap() { # FROM: of the seconds since then, how long was no write acknowledged?
-  awk -v "from=$1" '$1 >= from { if (last != "" && $1 - last > gap) gap = $1 - last } { last = $1 } END { printf "%.2f\n", gap }' "$dir/acknowledged"
 }
 next_write() { # waits until a write that began now is acknowledged
   : >>"$dir/acknowledged"
@@ -75,79 +72,18 @@ next_write() { # waits until a write that began now is acknowledged
   sleep 0.05
   while [ "$(tail -n 1 "$dir/acknowledged")" = "$before" ]; do sleep 0.05; done
 }
-# ---- the campaign. The script defines `numbers NODE` (what a server has), `writable NODE`, `lose NODE` and `rejoin NODE`.
-
-watch_on() { # who takes writes, one node after the other, until $dir/enough exists
-  while [ ! -e "$dir/enough" ]; do
-    for node in a b c; do if writable "$node" 2>/dev/null; then echo "$node yes"; else echo "$node no"; fi; done >>"$dir/writable"
-  done
-}
-two_writable() { # was a node writable before and after another one was?
-  awk '$2 == "yes" { for (n in seen) if (n != $1 && was[$1] == "yes" && seen[n] > last[$1]) { print "both took writes: " n " and " $1; bad = 1 }; seen[$1] = NR }
-    { was[$1] = $2; last[$1] = NR } END { exit !bad }' "$dir/writable"
-}
-missing() { # NODE: how many acknowledged writes it does not have, beyond those that were lost before
-  cut -d ' ' -f 2 "$dir/acknowledged" | sort >"$dir/wanted"
-  numbers "$1" | sort >"$dir/has"
-  comm -23 "$dir/wanted" "$dir/has" | comm -23 - "$dir/lost" >"$dir/new"
-  sort -o "$dir/lost" "$dir/lost" "$dir/new"
-  wc -l <"$dir/new"
-}
-campaign() { # RUNS SEED: failovers drawn at random under writes: planned, planned without the third node, and after a loss of the primary
-  : >"$dir/lost"
+while_writing() { # COMMAND...
   write_on &
   writer=$!
-  watch_on &
-  watcher=$!
   next_write
-  from=a
-  awk -v "runs=$1" -v "seed=$2" 'BEGIN { srand(seed); while (runs--) print int(rand() * 4), int(rand() * 2) }' >"$dir/drawn"
-  while read -r how other <&3; do
-    case $from-$other in b-0 | c-0) to=a ;; a-0 | c-1) to=b ;; *) to=c ;; esac
-    began=$(date +%s.%N)
-    if [ "$how" = 1 ]; then
-      how="planned, the third node without network"
-      third=$(echo a b c | tr -d "$from$to ")
-      cut_off "$third"
-      code=0
-      hz failover --from "$from" --to "$to" --attest "$third" --yes >>"$dir/log" 2>&1 || code=$?
-      [ "$code" = 0 ] || [ "$code" = 8 ]
-      next_write
-      lost=$(missing "$to")
-      [ "$lost" = 0 ]
-      connect "$third"
-      hz settle --yes >>"$dir/log" 2>&1
-    elif [ "$how" != 0 ]; then
-      how=planned
-      hz failover --from "$from" --to "$to" --yes >>"$dir/log" 2>&1
-      next_write
-      lost=$(missing "$to")
-      [ "$lost" = 0 ]
-    else
-      how=unplanned
-      lose "$from"
-      cut_off "$from"
-      code=0
-      hz failover --from "$from" --to "$to" --unplanned --attest "$from" --yes >>"$dir/log" 2>&1 || code=$?
-      if [ "$code" = 4 ] && tail -n 20 "$dir/log" | grep -q "has more than $to"; then
-        to=$(echo a b c | tr -d "$from$to ")
-        hz failover --from "$from" --to "$to" --unplanned --attest "$from" --yes >>"$dir/log" 2>&1
-      else
-        [ "$code" = 0 ]
-      fi
-      next_write
-      lost=$(missing "$to")
-      connect "$from"
-      rejoin "$from" >>"$dir/log" 2>&1
-      hz settle --yes >>"$dir/log" 2>&1                     # after a copy; a rejoin needs none
-    fi
-    read -r load _ </proc/loadavg
-    printf '| %s | %s to %s | %s | %s | %s |\n' "$how" "$from" "$to" "$(longest_gap "$began")" "$lost" "$load"
-    from=$to
-  done 3<"$dir/drawn"
+  "$@"
+  next_write
   : >"$dir/enough"
-  wait "$writer" "$watcher"
-  if two_writable; then return 1; fi
+  wait "$writer"
+}
+nothing_is_lost() { # reads the numbers that the primary has
+  sort >"$dir/has"
+  ! sort "$dir/acknowledged" | comm -23 - "$dir/has" | grep .
 }
 
 stop_hosts() {

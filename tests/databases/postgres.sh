@@ -1,70 +1,64 @@
 #!/bin/sh
-# rootless.sh HAWIZ PLAYBOOK DIR: three PostgreSQL servers, each in a network of its own, hand over, lose a primary and get it back.
+# postgres.sh HAWIZ PLAYBOOK DIR ROUTE: three servers hand over, lose a primary and get it back. The client finds the primary by ROUTE.
 #
-# Real servers show whether the playbook's statements and files are right, also without root. The
-# script runs in a user namespace (`unshare`), where it may create networks, as an unprivileged
-# user, because PostgreSQL refuses root.
-set -eu
-hawiz=$1 playbook=$2 dir=$3
+# Real servers show whether the playbook's statements and files are right. The script runs as an unprivileged user, because PostgreSQL
+# refuses root.
+hawiz=$1 playbook=$2 dir=$3 route=$4
+. "${0%/*}/net.sh"
+. "${0%/*}/routes.sh"
 for bin in "${HAWIZ_POSTGRES-/nowhere}" /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /usr/bin; do [ ! -x "$bin/initdb" ] || break; done
-vip=10.99.0.10
-export PATH="$bin:$PATH:/usr/sbin:/sbin" PGCONNECT_TIMEOUT=2 HAWIZ_STATE_DIR="$dir/state" NO_COLOR=1 LC_ALL=C.UTF-8 HAWIZ_TMPFS_STATE=1
+export PATH="$bin:$PATH" PGCONNECT_TIMEOUT=2 PGUSER=postgres PGDATABASE=postgres
 
-say() { printf '== %s\n' "$*"; }
-in_net() { # NODE COMMAND...
-  net=/proc/$(cat "$dir/$1.pid")/ns/net
-  shift
-  nsenter --net="$net" "$@"
-}
 end() {
-  for node in a b c; do
-    pg_ctl stop -s -m immediate -D "$dir/$node" >/dev/null 2>&1 || :
-    kill "$(cat "$dir/$node.pid")" 2>/dev/null || :
-  done
+  for node in a b c; do pg_ctl stop -s -m immediate -D "$dir/$node" >/dev/null 2>&1 || :; done
+  stop_router
+  stop_hosts
 }
 trap end EXIT
-hz() { say "hawiz $*"; "$hawiz" --site "$dir/hawiz.toml" --playbook "$playbook" "$@"; }
-# (Where there is no arping, nobody tells this place that the address has moved.)
-rows() { ip neigh flush dev br0; psql -XAtqw -h "$vip" -U postgres -d postgres -c "$1"; }
+rows() { psql -XAtqw -h "$(client_host)" -c "$1"; }
+put() { rows "insert into written values ($1)"; }
 
-ip link set lo up
-ip link add br0 type bridge
-ip link set br0 up
-ip addr add 10.99.0.1/24 dev br0
-printf 'playbook = "postgres"\n[inputs]\nvip = "%s"\nrepl_user = "postgres"\n' "$vip" >"$dir/hawiz.toml"
-n=1
-for node in a b c; do
-  n=$((n + 1))
-  mkdir "$dir/$node" "$dir/$node.state"
-  chmod 700 "$dir/$node" "$dir/$node.state"
-  unshare --net sh -c 'echo $$ >"$1.part" && mv "$1.part" "$1" && exec sleep 600' sh "$dir/$node.pid" </dev/null >/dev/null 2>&1 &
-  until [ -e "$dir/$node.pid" ]; do sleep 0.05; done
-  pid=$(cat "$dir/$node.pid")
-  ip link add "to-$node" type veth peer name eth0 netns "$pid"
-  ip link set "to-$node" master br0 up
-  in_net "$node" ip link set lo up
-  in_net "$node" ip addr add "10.99.0.$n/24" dev eth0
-  in_net "$node" ip link set eth0 up
-  printf '[nodes.%s]\naddress = "10.99.0.%s"\nvia = ["nsenter", "--net=/proc/%s/ns/net", "sh"]\nstate = "%s"\nvars = { data_dir = "%s", bin_dir = "%s" }\n' \
-    "$node" "$n" "$pid" "$dir/$node.state" "$dir/$node" "$bin" >>"$dir/hawiz.toml"
-done
-
+printf 'playbook = "postgres"\n[inputs]\nrepl_user = "postgres"\n' >"$dir/hawiz.toml"
+route_settings >>"$dir/hawiz.toml"
+networks "data_dir = \"DIR\", bin_dir = \"$bin\""
 initdb -D "$dir/a" -U postgres -A trust -N >/dev/null
 printf "listen_addresses = '*'\nunix_socket_directories = ''\nwal_log_hints = on\nshared_buffers = 8MB\nmax_connections = 20\n" >>"$dir/a/postgresql.conf"
-# Who is cut off notices it soon.
+# A node that is cut off notices it soon.
 printf 'wal_receiver_timeout = 3s\nwal_sender_timeout = 3s\nwal_retrieve_retry_interval = 200ms\n' >>"$dir/a/postgresql.conf"
 echo 'host all,replication all samenet trust' >>"$dir/a/pg_hba.conf"
 in_net a pg_ctl start -s -w -D "$dir/a" -l "$dir/a.log"
+start_router
 
 hz activate --on a --yes
-rows "create table t (n int); insert into t values (1)"
-for node in b c; do
-  printf '[gates]\n"clone/copy-the-primary-to-target" = "%s"\n' "$node" >"$dir/answers.toml"
-  hz run clone --on "$node" --yes --answers "$dir/answers.toml"
-done
-hz failover --from a --to b --yes
+if [ "$route" != vip ]; then
+  say "the undo restores the route"
+  refused 9 "rolled back" rollback "$(ls "$dir/state/runs" | grep activate)" --yes
+  if rows "select 1"; then exit 1; fi
+  hz activate --on a --yes
+fi
+rows "create table t (n int); insert into t values (1); create table written (n int)"
+for node in b c; do typed clone/copy-the-primary-to-target "$node" run clone --on "$node" --yes; done
+
+say "a route that cannot be changed refuses the failover before the primary stops"
+case $route in
+  vip) refused 4 "no interface is in the network of 10.98.0.1" failover --from a --to b --yes --set vip=10.98.0.1 ;;
+  dns) refused 4 "does not accept updates" failover --from a --to b --yes --set "dns_key=$dir/wrong.key" ;;
+  haproxy) refused 4 "other" failover --from a --to b --yes --set haproxy_backend=other ;;
+  pgbouncer) refused 4 "PgBouncer has no database other" failover --from a --to b --yes --set pgbouncer_databases=other ;;
+esac
+
+say "planned failover: no acknowledged write is lost"
+while_writing hz failover --from a --to b --yes
+rows "select n from written" | nothing_is_lost
+if [ "$route" = pgbouncer ] && grep . "$dir/put.log"; then exit 1; fi
+say "the route survives a restart"
+stop_router
+start_router
 rows "insert into t values (2)"
 hz status
+
+say "back, to a primary with synchronous replication"
+psql -Xqw -h "$(address a)" -c "alter system set synchronous_standby_names = 'any 1 (b, c)'" -c "select pg_reload_conf()"
 hz failover --from b --to a --yes
 rows "insert into t values (3)"
 
@@ -72,29 +66,21 @@ say "c loses its network, then a as well, and its server; what only a has is los
 ip link set to-c down
 rows "insert into t values (4)"
 ip link set to-a down
-in_net a psql -XAtqw -h localhost -U postgres -d postgres -c "insert into t values (5)"
+in_net a psql -XAtqw -h localhost -c "set synchronous_commit = local" -c "insert into t values (5)"
 pg_ctl stop -s -m immediate -D "$dir/a"
-in_net a ip addr del "$vip/24" dev eth0
-mv "$dir/hawiz.toml" "$dir/whole.toml"
-sed 's|^\(via = .*/'"$(cat "$dir/a.pid")"'/ns/net", \)"sh"|\1"false"|' "$dir/whole.toml" >"$dir/hawiz.toml"
+[ "$route" != vip ] || in_net a ip addr del "$vip/24" dev eth0
+cut_off a
 ip link set to-c up
-code=0
-hz failover --from a --to c --unplanned --attest a --yes >"$dir/refused" || code=$?
-cat "$dir/refused"
-[ "$code" = 4 ]
-grep -q "b has more than c" "$dir/refused"
+refused 4 "b has more than c" failover --from a --to c --unplanned --attest a --yes
 hz failover --from a --unplanned --attest a --yes 2>"$dir/chosen"
 grep 'b takes over: the highest "received WAL"' "$dir/chosen"
 rows "insert into t values (6)"
 
-say "a comes back"
-mv "$dir/whole.toml" "$dir/hawiz.toml"
-ip link set to-a up
-code=0
-hz status || code=$?
-[ "$code" = 4 ]
-printf '[gates]\n"rejoin/rewind-target" = "a"\n' >"$dir/answers.toml"
-hz settle --yes --answers "$dir/answers.toml"
+say "a comes back; until then one of two synchronous standbys is missing"
+connect a
+psql -Xqw -h "$(address b)" -c "alter system set synchronous_standby_names = 'any 2 (a, c)'" -c "select pg_reload_conf()"
+refused 4 "commits wait for a synchronous standby" status -v
+typed rejoin/rewind-target a settle --yes
 hz status
 hz settle
 [ "$(rows 'select string_agg(n::text, $$ $$ order by n) from t')" = "1 2 3 4 6" ]

@@ -159,8 +159,11 @@ fn every_function_is_shell_however_narrow_the_screen() {
                 hawiz::ui::shell_wrap::wrap_command(&String::from_utf8_lossy(text), width).join("\n") + "\n"
             })
             .collect();
+        // The text is longer than an argument may be.
+        let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("wrapped-functions.sh");
+        std::fs::write(&file, all).expect("the target folder is writable");
         for shell in shells() {
-            let out = Command::new(shell[0]).args(&shell[1..]).args(["-n", "-c", &all]).output().expect("runs");
+            let out = Command::new(shell[0]).args(&shell[1..]).arg("-n").arg(&file).output().expect("runs");
             assert!(out.status.success(), "{shell:?} at {width}: {}", String::from_utf8_lossy(&out.stderr));
         }
     }

@@ -45,7 +45,7 @@ pub fn run(lab: &Lab, name: &str, trials: &[Trial]) -> Report {
     let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("failover-{name}"));
     let _ = std::fs::remove_dir_all(&kept);
     std::fs::create_dir_all(&kept).expect("the target folder is writable");
-    let (observer, writer) = (Observer::new(lab), Writer::new(lab));
+    let (observer, writer) = (Observer::new(lab), Writer::new(lab, crate::client::Database::Postgres));
     let mut campaign = Campaign { lab, sites, observer, writer, active: NODES[0], kept };
     campaign.a_person_settles(NODES[0]);
     let mut report = Report::default();

@@ -70,7 +70,7 @@ impl Lab {
     /// The same with the hosts of another world (`tests/lab/worlds`).
     pub fn world(test: &str, world: &str, disk: Option<u32>) -> Option<Lab> {
         let wish = std::env::var("HAWIZ_LAB").unwrap_or_default();
-        let can = run_to_end(&mut Command::new(script("can")));
+        let can = run_to_end(Command::new(script("can")).arg(world));
         let why = match wish.as_str() {
             "0" => Some("HAWIZ_LAB=0".to_string()),
             _ if !can.status.success() => Some(text(&can.stdout)),

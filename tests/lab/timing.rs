@@ -40,7 +40,12 @@ pub fn measure(lab: &Lab, how: Handover, times: usize) -> String {
         std::fs::write(answers(lab, node), words).expect("the run is ours");
     }
     station.say(&["activate", "--on", NODES[0], "--yes"]).exits_with(0);
-    let pace = HandoverTiming { lab, station, observer: Observer::new(lab), writer: Writer::new(lab) };
+    let pace = HandoverTiming {
+        lab,
+        station,
+        observer: Observer::new(lab),
+        writer: Writer::new(lab, crate::client::Database::Postgres),
+    };
     let mut took: [Vec<Took>; 3] = Default::default();
     for n in 0..times * WAYS.len() {
         let way = n % WAYS.len();

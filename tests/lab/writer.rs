@@ -1,67 +1,21 @@
 //! A client that keeps inserting numbered rows through the virtual address, and records which were
 //! acknowledged.
 //!
-//! Only a client can tell whether an acknowledged row was lost. It speaks PostgreSQL's protocol
-//! itself (a startup message and simple queries), because a `psql` for each row would take too much
-//! processor time, and its waits have no upper limit. Invariants: a number counts as acknowledged
-//! only after the server sent `INSERT 0 1` and was ready again, and is then on this machine's disk;
-//! a failed attempt is never repeated under the same number.
+//! Only a client can tell whether an acknowledged row was lost. Invariants: a number counts as
+//! acknowledged only after the server has said so, and is then on this machine's disk; a failed
+//! attempt is never repeated under the same number.
 
+use crate::client::{Database, PATIENCE, Session, spawn_in_network};
 use crate::hosts::{Lab, VIP};
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
-use std::path::Path;
+use std::io::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// A connection that does not answer within this is given up; the row is then neither acknowledged nor denied.
-const PATIENCE: Duration = Duration::from_millis(400);
 const PAUSE: Duration = Duration::from_millis(15);
-
-/// A session with the server.
-struct Session(TcpStream);
-
-impl Session {
-    fn open() -> std::io::Result<Session> {
-        let address: SocketAddr = format!("{VIP}:5432").parse().expect("an address");
-        let stream = TcpStream::connect_timeout(&address, PATIENCE)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
-        stream.set_nodelay(true)?;
-        let mut session = Session(stream);
-        let hello = b"\0\x03\0\0user\0xcatadm\0database\0xcatdb\0\0";
-        session.0.write_all(&[&(hello.len() as u32 + 4).to_be_bytes()[..], hello].concat())?;
-        session.ready()?;
-        Ok(session)
-    }
-    /// Reads until the server is ready; answers its tags of completed commands.
-    fn ready(&mut self) -> std::io::Result<String> {
-        let mut done = String::new();
-        loop {
-            let mut head = [0; 5];
-            self.0.read_exact(&mut head)?;
-            let length = u32::from_be_bytes([head[1], head[2], head[3], head[4]]).saturating_sub(4);
-            let mut body = vec![0; length as usize];
-            self.0.read_exact(&mut body)?;
-            match head[0] {
-                b'Z' => return Ok(done),
-                b'E' => return Err(std::io::Error::other(String::from_utf8_lossy(&body).into_owned())),
-                b'C' => done += String::from_utf8_lossy(&body).trim_end_matches('\0'),
-                _ => {}
-            }
-        }
-    }
-    fn insert(&mut self, n: u64) -> std::io::Result<()> {
-        let query = format!("INSERT INTO written (n) VALUES ({n})\0");
-        self.0.write_all(&[b"Q", &(query.len() as u32 + 4).to_be_bytes()[..], query.as_bytes()].concat())?;
-        let done = self.ready()?;
-        if done == "INSERT 0 1" { Ok(()) } else { Err(std::io::Error::other(done)) }
-    }
-}
 
 /// One acknowledged row.
 #[derive(Clone, Copy)]
@@ -80,9 +34,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// From a place on the wire that is no host and no control host.
-    pub fn new(lab: &Lab) -> Writer {
-        let place = File::open(Path::new("/run/netns").join(lab.net("wire"))).expect("the wire has its namespace");
+    pub fn new(lab: &Lab, database: Database) -> Writer {
         let mut log = File::options()
             .create(true)
             .append(true)
@@ -91,10 +43,7 @@ impl Writer {
         let (over, rows) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Vec::new())));
         let wrong = Arc::new(Mutex::new(String::new()));
         let (stop, list, why) = (Arc::clone(&over), Arc::clone(&rows), Arc::clone(&wrong));
-        let thread = std::thread::spawn(move || {
-            use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-            use std::os::fd::AsFd;
-            move_into_link_name_space(place.as_fd(), Some(LinkNameSpaceType::Network)).expect("root enters a network");
+        let thread = spawn_in_network(lab, move || {
             let mut session = None;
             for n in 1.. {
                 if stop.load(Ordering::Relaxed) {
@@ -102,7 +51,7 @@ impl Writer {
                 }
                 let wrote = match session.take() {
                     Some(open) => Ok(open),
-                    None => Session::open(),
+                    None => Session::open(database, VIP),
                 }
                 .and_then(|mut open| open.insert(n).map(|()| open));
                 match wrote {

@@ -1,14 +1,13 @@
-//! Records which hosts run a PostgreSQL that accepts writes, seen from outside.
+//! Records which hosts accept writes, without hawiz.
 //!
-//! "No two nodes accepted writes at the same time" is checked without hawiz and without the servers
-//! that it asks. Only a server that is out of recovery has a process named `walwriter`; the
-//! kernel's process table shows on which host it runs. Invariant: two at once is a violation, and
-//! the violation remains recorded.
+//! It tries a write on each host in turn. Invariant: a host that accepts writes before and after
+//! another one does is a violation, and the violation remains recorded.
 
+use crate::client::{Database, Session, spawn_in_network};
+use crate::database::{NODES, address};
 use crate::hosts::Lab;
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::io::ErrorKind;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -27,13 +26,18 @@ pub struct Writable {
 }
 
 impl Writable {
-    pub fn new(lab: &Lab, nodes: &'static [&'static str]) -> Writable {
+    pub fn new(lab: &Lab, database: Database) -> Writable {
         let (over, seen) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Timeline::new())));
-        let (stop, list, run) = (Arc::clone(&over), Arc::clone(&seen), lab.run.clone());
+        let (stop, list) = (Arc::clone(&over), Arc::clone(&seen));
         let start = Instant::now();
-        let thread = std::thread::spawn(move || {
+        let thread = spawn_in_network(lab, move || {
+            let mut sessions = NODES.map(|_| None);
             while !stop.load(Ordering::Relaxed) {
-                let now = look(&run, nodes);
+                let mut now = look(database, &mut sessions);
+                // The role may have moved between two hosts' turns.
+                if now.len() > 1 {
+                    now = &now & &look(database, &mut sessions);
+                }
                 let mut seen = list.lock().expect("nobody fails with it");
                 if seen.last().is_none_or(|(_, before)| *before != now) {
                     seen.push((start.elapsed(), now));
@@ -66,24 +70,17 @@ impl Drop for Writable {
     }
 }
 
-fn look(run: &Path, nodes: &[&str]) -> BTreeSet<String> {
-    // A host's processes are those of its first one's process namespace.
-    let space = |node: &&str| -> Option<(PathBuf, String)> {
-        let note = fs::read_to_string(run.join(node).join("init")).ok()?;
-        let pid = note.split_whitespace().next()?;
-        Some((fs::read_link(format!("/proc/{pid}/ns/pid")).ok()?, (*node).to_string()))
-    };
-    let hosts: Vec<(PathBuf, String)> = nodes.iter().filter_map(space).collect();
+fn look(database: Database, sessions: &mut [Option<Session>]) -> BTreeSet<String> {
     let mut who = BTreeSet::new();
-    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let proc = entry.path();
-        if entry.file_name().as_encoded_bytes()[0].is_ascii_digit()
-            && fs::read(proc.join("comm")).is_ok_and(|c| c == b"postgres\n")
-            && fs::read(proc.join("cmdline")).is_ok_and(|c| c.windows(9).any(|w| w == b"walwriter"))
-            && let Ok(space) = fs::read_link(proc.join("ns/pid"))
-        {
-            who.extend(hosts.iter().filter(|(s, _)| *s == space).map(|(_, node)| node.clone()));
+    for (node, kept) in NODES.iter().zip(sessions) {
+        let Some(mut session) = kept.take().or_else(|| Session::open(database, &address(node)).ok()) else { continue };
+        match session.empty_write() {
+            Ok(()) => drop(who.insert(node.to_string())),
+            // A session of MariaDB may stay read-only when its server is not.
+            Err(refusal) if refusal.kind() == ErrorKind::Other && database != Database::Mariadb => {}
+            Err(_) => continue,
         }
+        *kept = Some(session);
     }
     who
 }

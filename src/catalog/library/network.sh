@@ -275,3 +275,22 @@ routes_back() {
     printf '%s\n' "$_left" | (set -f; while read -r _dev _how; do ip $_verb $_how || :; done)
   done
 }
+address_interface() {
+  # ADDRESS DEV PREFIX: prints interface and prefix length for it, as of this node's
+  # address in the same network. DEV and PREFIX override them unless they are empty
+  case $1 in *:*) _f=-6 ;; *) _f=-4 ;; esac
+  _a=$(address_list "$1") || exit 126
+  if [ -n "$_a" ]; then
+    _a=$(printf '%s\n' "$_a" | awk '{ sub(/.*\//, "", $4); print $2, $4; exit }')
+  else
+    _a=$(ip -o "$_f" route show match "$1") || exit 126
+    _a=$(printf '%s\n' "$_a" | awk -v d="$2" '$2 == "dev" && (d == "" || $3 == d) && split($1, n, "/") == 2 &&
+      n[2] + 0 > most { most = n[2] + 0; dev = $3 } END { if (most) print dev, most }')
+  fi
+  set -- "$1" "${2:-${_a% *}}" "${3:-${_a#* }}"
+  if [ -z "$2" ] || [ -z "$3" ]; then
+    echo "no interface is in the network of $1: correct the address, or set interface and prefix length" >&2
+    return 1
+  fi
+  echo "$2 $3"
+}

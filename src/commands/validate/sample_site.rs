@@ -49,9 +49,11 @@ pub(in crate::commands) fn open_inputs(playbook: &Playbook) -> Vec<(&str, &Input
         plan_every_procedure(&site, playbook, FileIndexes { playbook: 0, site: 1 }, &mut found);
         !found.list.is_empty()
     };
-    let is_open = |i: &Input| i.default.is_none() && i.default_for.is_none() && i.kind != InputKind::Secret;
+    let is_open = |i: &Input| i.default.is_none() && i.kind != InputKind::Secret;
     let open = playbook.inputs.iter().filter(|(_, input)| is_open(input));
-    open.map(|(name, input)| (name.as_str(), input, is_required(name))).collect()
+    let open = open.map(|(name, input)| (name.as_str(), input, is_required(name)));
+    // `default-for` may have no value for the default of the other input.
+    open.filter(|(_, input, is_required)| *is_required || input.default_for.is_none()).collect()
 }
 
 /// A site file with three nodes for each group, the nodes with these names, and a value for every input.

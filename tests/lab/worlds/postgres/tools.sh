@@ -1,4 +1,4 @@
-# What other tools need on pg1 and pg2 of a run: their packages, ssh between the nodes, and a script that moves the virtual IP.
+# What other tools need on db1 and db2 of a run: their packages, ssh between the nodes, and a script that moves the virtual IP.
 #
 # hawiz is compared with other tools on hosts of the same kind. Packages are downloaded once, from the mirror that this machine uses, and
 # are installed only on the hosts of the run. Read with `.`; `run` must be the run's folder.
@@ -34,7 +34,7 @@ install_on() { # NODES [PACKAGE]: on all at the same time, and without waiting f
 # connect: as postgres, each node can log in to the other and move the address.
 connect() {
   "$here/stations" "$run"
-  for node in pg1 pg2; do
+  for node in db1 db2; do
     on "$node" >/dev/null <<'IN'
       echo 'postgres ALL=(root) NOPASSWD: /usr/bin/systemctl, /usr/sbin/ip, /usr/bin/ip, /usr/bin/arping' >/etc/sudoers.d/postgres
       chmod 440 /etc/sudoers.d/postgres
@@ -42,7 +42,7 @@ connect() {
       cat >/etc/take-address <<'VIP'
 #!/bin/sh
 # The address follows the primary: it is taken from who has it, unless that one has no power, and announced.
-for h in pg1 pg2; do
+for h in db1 db2; do
   [ "$h" = "$(hostname)" ] || [ -e /run/other-is-dead ] || ssh -q -o ConnectTimeout=2 "$h" 'sudo ip addr del 10.5.106.7/8 dev eth0'
 done
 sudo ip addr add 10.5.106.7/8 dev eth0
@@ -51,8 +51,8 @@ VIP
       chmod 755 /etc/take-address
 IN
   done
-  for node in pg1 pg2; do
-    for other in pg1 pg2; do
+  for node in db1 db2; do
+    for other in db1 db2; do
       cat "$run/$other/root/var/lib/postgresql/.ssh/id_ed25519.pub" >>"$run/$node/root/var/lib/postgresql/.ssh/authorized_keys"
       printf '%s %s\n' "$other" "$(cat "$run/$other/root/etc/ssh/ssh_host_ed25519_key.pub")" >>"$run/$node/root/var/lib/postgresql/.ssh/known_hosts"
     done

@@ -1,0 +1,52 @@
+//! The boot guard of a replicated system: a former primary starts only if its peers agree.
+//!
+//! Invariant: every peer must answer. A silent one may be the new primary, and a standby that was away does not know of it.
+//! Invariant: a standby always starts.
+//!
+//! Without shared storage there is no ownership record, so the other nodes are asked. The files are compared, written and restored
+//! like those of [`super::guard`].
+
+use super::guard::{installed, take_name};
+use super::params::{CheckedParams, ParamShape};
+use super::{Param, ParamList, ParamResolver, Recipe};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// A boot guard that asks the other nodes.
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PeerGuard {
+    /// The system's name. The file `/run/hawiz-NAME` lets the next start pass.
+    pub name: Param,
+    /// The service that is guarded.
+    pub unit: Param,
+    /// The other nodes, each as `NAME ADDRESS`. Usually `"{peers.address}"`.
+    pub peers: ParamList,
+    /// A script that ends with 0 if this node would start as a standby.
+    pub standby: Param,
+    /// A script that asks the peer at the address `$1` and prints `primary`, `standby`, or `ahead` for a standby with newer data than
+    /// this node. Anything else counts as no answer. It needs a time limit of its own.
+    pub ask: Param,
+    /// Shell variables for both scripts.
+    #[serde(default)]
+    pub values: BTreeMap<String, Param>,
+}
+
+pub(super) fn install(p: &PeerGuard, fill: &dyn ParamResolver) -> Result<Recipe, String> {
+    let mut args = CheckedParams::new(fill);
+    take_name(&mut args, &p.name)?;
+    args.take_param("unit", &p.unit, ParamShape::Unit)?;
+    args.take_param("node", &Param("{node}".into()), ParamShape::Name)?;
+    for (name, script) in [("standby", &p.standby), ("ask", &p.ask)] {
+        let text = fill.word(script)?.as_constant();
+        args.set_value(
+            name,
+            text.ok_or(format!("`{name}` must be known before the run; pass captured values in `values`"))?,
+        );
+    }
+    args.take_list("peers", &p.peers, ParamShape::Line)?;
+    args.take_pairs("values", &p.values)?;
+    let wanted = "peer_guard_files @name@ @unit@ @node@ @standby@ @ask@ @peers@ @values@";
+    Ok(installed(&args, &format!("_files=$({wanted})\npeer_guard_is @name@ @unit@ \"$_files\""), wanted))
+}

@@ -1,0 +1,119 @@
+//! Sends clients to the active node without a virtual IP: by a DNS record, HAProxy or PgBouncer.
+//!
+//! Invariant: a check asks the running server. What a restart would lose does not count as done.
+//! Invariant: an undo restores what the check printed before the change.
+
+use super::haproxy::Kept;
+use super::params::{CheckedParams, ParamShape};
+use super::{Param, ParamResolver, Recipe, RecipeUndo};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// The address of a name in the DNS.
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DnsRecord {
+    /// The fully qualified name.
+    pub name: Param,
+    /// The address.
+    pub address: Param,
+    /// The primary name server of the zone. It must accept dynamic updates.
+    pub server: Param,
+    /// Seconds for which resolvers may keep the answer.
+    pub ttl: Param,
+    /// The file with the TSIG key, as for `nsupdate -k`. If left out, the update is not signed.
+    pub key: Option<Param>,
+}
+
+/// A database of PgBouncer.
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Pool {
+    /// The configuration file of PgBouncer.
+    pub config: Param,
+    /// The name of an entry of its section `[databases]`.
+    pub database: Param,
+}
+
+/// A database of PgBouncer, and its server.
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PoolHost {
+    /// The configuration file of PgBouncer.
+    pub config: Param,
+    /// The name of an entry of its section `[databases]`.
+    pub database: Param,
+    /// Host name or address of the PostgreSQL server.
+    pub host: Param,
+}
+
+pub(super) fn dns_record(p: &DnsRecord, fill: &dyn ParamResolver) -> Result<Recipe, String> {
+    let mut args = CheckedParams::new(fill);
+    args.take_param("name", &p.name, ParamShape::HostName)?;
+    args.take_param("address", &p.address, ParamShape::Address)?;
+    args.take_param("server", &p.server, ParamShape::Host)?;
+    args.take_param("ttl", &p.ttl, ParamShape::Seconds)?;
+    let key = if args.take_optional("key", &p.key, ParamShape::Path)? { " @key@" } else { "" };
+    let replace = format!("dns_records_replace @server@ @name@ @address@{key}");
+    Ok(Recipe::plain(
+        args.fill_look("dns_record_is @server@ @name@ @address@"),
+        args.fill_change(&format!("echo @ttl@ @address@ | {replace}")),
+        RecipeUndo::Run(args.fill_change(&format!("printf '%s\\n' \"$before\" | {replace}"))),
+    )
+    .guarded(args.fill_look(&format!("dns_update_fits @server@ @name@{key}"))))
+}
+
+pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe, String> {
+    let mut args = CheckedParams::new(fill);
+    args.take_param("socket", &p.socket, ParamShape::Path)?;
+    args.take_param("backend", &p.backend, ParamShape::Name)?;
+    args.take_param("server", &p.server, ParamShape::Name)?;
+    let keeps = args.take_optional("keep", &p.keep, ParamShape::Path)?;
+    let then = |function: &str| match keeps {
+        true => format!(" &&\n  {function} @socket@ @backend@ @keep@"),
+        false => String::new(),
+    };
+    let (kept, keep) = (then("haproxy_kept"), then("haproxy_keep"));
+    Ok(Recipe::plain(
+        args.fill_look(&format!("haproxy_uses_only @socket@ @backend@ @server@{kept}")),
+        args.fill_change(&format!("haproxy_set_states @socket@ @backend@ @server@=ready{keep}")),
+        RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep}"))),
+    )
+    .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@")))
+}
+
+fn pool<'a>(config: &Param, database: &Param, fill: &'a dyn ParamResolver) -> Result<CheckedParams<'a>, String> {
+    let mut args = CheckedParams::new(fill);
+    args.take_param("config", config, ParamShape::Path)?;
+    args.take_param("database", database, ParamShape::Name)?;
+    Ok(args)
+}
+
+const PAUSE: &str = "pgbouncer_pause_pool @config@ @database@";
+const RESUME: &str = "pgbouncer_resume_pool @config@ @database@";
+
+fn pause_or_resume(p: &Pool, fill: &dyn ParamResolver, state: &str, [run, undo]: [&str; 2]) -> Result<Recipe, String> {
+    let args = pool(&p.config, &p.database, fill)?;
+    let done = args.fill_look(&format!("pgbouncer_pool_is {state} @config@ @database@"));
+    let guard = args.fill_look("pgbouncer_column @config@ @database@ paused 2>&1 >/dev/null || exit 4");
+    Ok(Recipe::plain(done, args.fill_change(run), RecipeUndo::Run(args.fill_change(undo))).guarded(guard))
+}
+
+pub(super) fn pgbouncer_pause(p: &Pool, fill: &dyn ParamResolver) -> Result<Recipe, String> {
+    pause_or_resume(p, fill, "paused", [PAUSE, RESUME])
+}
+
+pub(super) fn pgbouncer_resume(p: &Pool, fill: &dyn ParamResolver) -> Result<Recipe, String> {
+    pause_or_resume(p, fill, "running", [RESUME, PAUSE])
+}
+
+pub(super) fn pgbouncer_host(p: &PoolHost, fill: &dyn ParamResolver) -> Result<Recipe, String> {
+    let mut args = pool(&p.config, &p.database, fill)?;
+    args.take_param("host", &p.host, ParamShape::Host)?;
+    Ok(Recipe::plain(
+        args.fill_look("pgbouncer_host_is @config@ @database@ @host@"),
+        args.fill_change("pgbouncer_set_host @config@ @database@ @host@"),
+        RecipeUndo::Run(args.fill_change("pgbouncer_set_host @config@ @database@ \"$before\"")),
+    )
+    .guarded(args.fill_look("pgbouncer_host_fits @config@ @database@")))
+}
