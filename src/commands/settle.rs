@@ -9,7 +9,7 @@
 use super::{run, status};
 use crate::cli::{AnswerArgs, GlobalArgs, InputArgs, RunArgs};
 use crate::console::{CommandResult, color_mode, is_interactive, print, print_wrapped};
-use crate::engine::inspect;
+use crate::engine::inspect::{self, Inspection};
 use crate::load::{self, LoadedPlan};
 use crate::node_client::{LockResult, NodeClient, closed};
 use crate::plan::Plan;
@@ -68,11 +68,17 @@ pub(super) fn run(
         debts.into_iter().partition(|debt| debt.owes == DebtKind::Deactivation);
     let mut standbys = Vec::new();
     for debt in &deactivations {
-        if is_standby(common, &loaded, &debt.node)? {
+        // The clean-up of an earlier node may have changed the state.
+        let inspection = match reachable.contains(&debt.node) {
+            true => inspect::inspect(&loaded.plan, &mut read_only_fleet(common, &loaded)?, true),
+            false => Inspection::default(),
+        };
+        // Nothing is left to do on a healthy standby.
+        if inspection.members.iter().any(|m| m.node == debt.node && m.state == MemberState::Standby) {
             standbys.push(debt.clone());
             continue;
         }
-        let exit = match deactivation_obstacle(common, &loaded, &record, &reachable, &debt.node)? {
+        let exit = match deactivation_obstacle(&loaded, &inspection, &record, &reachable, &debt.node) {
             Some(text) => {
                 print_wrapped(&text);
                 Exit::NotReady
@@ -97,56 +103,38 @@ pub(super) fn run(
     Ok(worst)
 }
 
-/// Whether a node is a healthy standby. Then nothing is left to do there.
-fn is_standby(common: &GlobalArgs, loaded: &LoadedPlan, node: &str) -> Result<bool, Fatal> {
-    if loaded.plan.standby.is_empty() {
-        return Ok(false);
-    }
-    let inspection = inspect::inspect(&loaded.plan, &mut read_only_fleet(common, loaded)?, true);
-    Ok(inspection.members.iter().any(|m| m.node == node && m.state == MemberState::Standby))
-}
-
 /// Why a node cannot be deactivated now, with what to do. Returns `None` if it can.
 fn deactivation_obstacle(
-    common: &GlobalArgs,
     loaded: &LoadedPlan,
+    inspection: &Inspection,
     record: &SystemRecord,
     reachable: &[String],
     node: &str,
-) -> Result<Option<String>, Fatal> {
+) -> Option<String> {
     if loaded.plan.node(node).is_none() {
-        return Ok(Some(format!(
+        return Some(format!(
             "{node} is no longer in the site file; to close this:  {}",
             SuggestedCommand::for_site(format!("settle --close {} --reason TEXT", quote_text(node)))
-        )));
+        ));
     }
     if !reachable.iter().any(|n| n == node) {
-        return Ok(Some(format!("{node} cannot be reached: its deactivation remains pending")));
+        return Some(format!("{node} cannot be reached: its deactivation remains pending"));
     }
-    if is_only_active_node(common, loaded, record, node)? {
-        return Ok(Some(format!(
+    if is_only_active_node(inspection, record, node) {
+        return Some(format!(
             "{node} is not deactivated: it is the only active node, although the record says that another one took over; \
              to deactivate it all the same:  {}",
             SuggestedCommand::for_site(format!("deactivate --on {node}"))
-        )));
+        ));
     }
-    Ok(None)
+    None
 }
 
 /// Whether this is the only active node, although the record names another one. The other node may have
 /// failed since, or the record was written without knowing this node's last activation.
-fn is_only_active_node(
-    common: &GlobalArgs,
-    loaded: &LoadedPlan,
-    record: &SystemRecord,
-    node: &str,
-) -> Result<bool, Fatal> {
-    if record.active.as_deref().is_none_or(|active| active == node) {
-        return Ok(false);
-    }
-    let inspection = inspect::inspect(&loaded.plan, &mut read_only_fleet(common, loaded)?, true);
-    let mut active = inspection.proof.iter().filter(|(_, status)| matches!(status, PeerStatus::Active(_)));
-    Ok(active.next().is_some_and(|(name, _)| name == node) && active.next().is_none())
+fn is_only_active_node(inspection: &Inspection, record: &SystemRecord, node: &str) -> bool {
+    let active = inspection.proof.iter().filter(|(_, status)| matches!(status, PeerStatus::Active(_)));
+    record.active.as_deref().is_some_and(|recorded| recorded != node) && active.map(|(name, _)| name).eq([node])
 }
 
 /// `--close NODE`: closes the debts of a node that has left the site. The record keeps who closed them,

@@ -21,8 +21,9 @@ use std::time::Duration;
 /// The longest wait for a probe from another node.
 const MAX_WAIT: Duration = Duration::from_secs(10);
 
-/// How long one question for news of the probes waits. ^C is noticed after this time.
-const NEWS_WAIT: Duration = Duration::from_millis(100);
+/// How long one question for news of the probes waits. The end of the silence and ^C are noticed
+/// after this time.
+const NEWS_WAIT: Duration = Duration::from_millis(10);
 
 /// What the answer of a probe means.
 enum LifeSign<'a> {

@@ -90,10 +90,14 @@ impl Writer {
     }
     /// The longest time without an acknowledged row from this moment on.
     pub fn gap(&self, from: Instant) -> Duration {
+        self.gap_without(from, &BTreeSet::new())
+    }
+    /// The same if these rows do not count.
+    pub fn gap_without(&self, from: Instant, lost: &BTreeSet<u64>) -> Duration {
         let rows = self.rows.lock().expect("nobody fails with it");
         let mut before = rows.iter().rfind(|r| r.at <= from).map_or(from, |r| r.at);
         let mut longest = Duration::ZERO;
-        for row in rows.iter().filter(|r| r.at > from) {
+        for row in rows.iter().filter(|r| r.at > from && !lost.contains(&r.n)) {
             longest = longest.max(row.at - before);
             before = row.at;
         }

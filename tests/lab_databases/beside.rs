@@ -111,7 +111,9 @@ pub fn valkey() {
         wait_until("both Sentinels agree", || ask(from, "get-master-addr-by-name").starts_with(&address(to)));
         writer.next(PATIENCE);
         table.add(PLANNED, "`SENTINEL FAILOVER`", writer.gap(start));
-        lost = database.missing(theirs, to).len();
+        let missing = database.missing(theirs, to);
+        table.add(PLANNED, "the same, without the writes that it lost", writer.gap_without(start, &missing));
+        lost = missing.len();
     }
     table.print();
     eprintln!("Sentinel lost {lost} acknowledged writes");
@@ -182,9 +184,9 @@ fn loses_power(repmgr: &Other) -> (Duration, Duration) {
     let gap = repmgr.writer.gap(start);
     repmgr.lab.power("db1", "on");
     repmgr.lab.on("db2", "rm /run/other-is-dead");
-    // Nothing keeps it from starting as a second primary.
-    repmgr.lab.on("db1", "systemctl stop postgresql@15-main");
     let start = Instant::now();
+    // repmgr cannot complete the crash recovery with Debian's configuration, which is outside the data directory.
+    repmgr.on("db1", "/usr/lib/postgresql/15/bin/postgres --single -D /etc/postgresql/15/main template1 </dev/null");
     repmgr.on("db1", &format!("{REPMGR} node rejoin -d \"host=db2 user=repmgr dbname=repmgr\" --force-rewind"));
     Database::Postgres.await_standby(&repmgr.lab, "db1");
     let back = start.elapsed();
