@@ -106,8 +106,8 @@ pub(super) fn find(
                 continue;
             }
         };
-        if !fetched.station.is_empty() && !control_hosts.contains(&fetched.station) {
-            control_hosts.push(fetched.station.clone());
+        if !fetched.control_host.is_empty() && !control_hosts.contains(&fetched.control_host) {
+            control_hosts.push(fetched.control_host.clone());
         }
         if fetched.is_missing() {
             continue;
@@ -388,7 +388,8 @@ mod tests {
         use_own_connections(&mut copied, &[], &own).expect("it has no nodes");
         assert_eq!(copied.secrets[0].argv, Some(vec!["pass".into()]));
         let alone = plan(vec![node("a", local, None)]);
-        let text = merge_nodes(&alone, Vec::new()).expect_err("it was this machine of another station").to_string();
+        let text =
+            merge_nodes(&alone, Vec::new()).expect_err("it was this machine of another control host").to_string();
         assert!(text.starts_with("the site file does not say how `a` is reached from here"), "{text}");
     }
 

@@ -288,7 +288,7 @@ impl Engine<'_> {
                 // the question is asked again.
                 Answer::Again => {}
                 Answer::Choice(Choice::Extend, _) | Answer::Yes => since = self.clock.now(),
-                Answer::Choice(Choice::EndIt, _) => {
+                Answer::Choice(Choice::Kill, _) => {
                     return Ok(self.abort(node, claim, &why));
                 }
                 _ => {

@@ -77,7 +77,7 @@ impl Engine<'_> {
             }
             StepKind::Change(c) => self.apply_change(step, c, &node),
             StepKind::Manual(m) => self.do_manual_step(step, m, &node),
-            StepKind::Check(_) => unreachable!("checks have a room of their own"),
+            StepKind::Check(_) => unreachable!("`Engine::check` handles checks"),
         };
         match turn {
             Ok(end) => self.finish_step(step, &node, end.outcome, end.code, end.tail, since),

@@ -110,7 +110,7 @@ impl Engine<'_> {
             offers.push(Choice::Skip);
         }
         if self.fenced_node(step).is_some() {
-            offers.push(Choice::Vouch);
+            offers.push(Choice::Attest);
         }
         if self.can_switch_to_unplanned(node) {
             offers.push(Choice::Unplanned);
@@ -174,7 +174,7 @@ impl Engine<'_> {
                 Choice::Skip => {
                     Ok(FailureAction::EndWith(Outcome::LeftOut(reason.unwrap_or_else(|| "no reason given".into()))))
                 }
-                Choice::Vouch => {
+                Choice::Attest => {
                     let Some(node) = self.fenced_node(step).map(String::from) else { return Err(halt) };
                     match self.attest_after_failed_fencing(&node)? {
                         Some(why) => Ok(FailureAction::EndWith(Outcome::Skipped(why))),
@@ -199,7 +199,7 @@ fn recorded_name(choice: Choice) -> &'static str {
         Choice::Skip => "skip",
         Choice::Undo => "undo",
         Choice::Unplanned => "unplanned",
-        Choice::Vouch => "vouch",
+        Choice::Attest => "vouch",
         _ => "quit",
     }
 }

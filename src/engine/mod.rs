@@ -115,7 +115,7 @@ pub struct RunOptions {
     /// The longest time for probes of a node's signs of life.
     pub probe: Duration,
     /// How long an attestation counts.
-    pub vouched: Duration,
+    pub attestation_lifetime: Duration,
     /// `--ask-each-stage`: a failover asks each gate when its stage begins.
     pub ask_each_stage: bool,
 }

@@ -266,12 +266,12 @@ impl Engine<'_> {
         if self.options.attest.iter().any(|n| n == node) {
             self.peers.attested.entry(node.to_string()).or_insert(self.time.started_at);
         }
-        let fresh = |at: &Duration| self.clock.now().saturating_sub(*at) < self.options.vouched;
+        let fresh = |at: &Duration| self.clock.now().saturating_sub(*at) < self.options.attestation_lifetime;
         if self.peers.attested.get(node).is_some_and(fresh) {
             return Ok(PeerStatus::Attested);
         }
         if !self.prompter.is_interactive() && self.peers.attested.contains_key(node) {
-            let long = self.options.vouched.as_secs();
+            let long = self.options.attestation_lifetime.as_secs();
             return Ok(PeerStatus::CannotTell(format!("its attestation is older than {long}s and no longer counts")));
         }
         let is_lost = self.plan.lost_node() == Some(node);

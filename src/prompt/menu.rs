@@ -60,14 +60,14 @@ pub(super) fn menu_item(choice: Choice) -> MenuItem {
             "[g]o unplanned",
             "treat the source as lost: it is fenced, or you attest that it is off; then the target takes over",
         ),
-        Choice::Vouch => {
+        Choice::Attest => {
             item("a", "attest", "[a]ttest that it is off", "confirm that the node is off, by typing its name")
                 .or(&["vouch"])
         }
         Choice::Quit => {
             item("q", "quit", "[q]uit (can resume)", "stop here; changes remain in place, `hawiz resume` continues")
         }
-        Choice::EndIt => {
+        Choice::Kill => {
             item("k", "kill", "[k]ill it", "end the running command (TERM, after ten seconds KILL), then check")
                 .or(&["end"])
         }

@@ -123,9 +123,9 @@ pub enum Choice {
     /// Continue a planned failover without its source.
     Unplanned,
     /// Fencing does not work: attest that the node is off.
-    Vouch,
+    Attest,
     /// Kill a command that runs longer than its deadline.
-    EndIt,
+    Kill,
     /// A change of unknown outcome was made.
     Happened,
     /// A change of unknown outcome was not made.

@@ -117,7 +117,7 @@ impl Terminal {
         let wait = item("w", "wait", "[w]ait longer", "let it run for the length of its deadline again");
         let help = "stop here; the command keeps running, `hawiz resume` finds out how it ended";
         let quit = item("q", "quit", "[q]uit, leave it running", help);
-        let kill = (Choice::EndIt, menu_item(Choice::EndIt));
+        let kill = (Choice::Kill, menu_item(Choice::Kill));
         self.ask_choice("What now?", &[(Choice::Extend, wait), kill, (Choice::Quit, quit)])
     }
 

@@ -145,7 +145,7 @@ impl PreparedRun {
             attest: self.answer.attest.clone(),
             overrides: self.overrides.clone(),
             probe: LIVENESS_TIMEOUT,
-            vouched: attestation_lifetime(),
+            attestation_lifetime: attestation_lifetime(),
             ask_each_stage: self.answer.ask_each_stage,
         };
         let (screen, actor) = (Rc::clone(&self.screen), self.actor.clone());

@@ -131,7 +131,7 @@ impl NodeSession {
             self.queue_replica();
         }
         let words: [&[u8]; 2] = [lock.run.as_bytes(), lock.generation.as_bytes()];
-        debug_assert_eq!(lock.run, slug(run), "a seat works for one run");
+        debug_assert_eq!(lock.run, slug(run), "a session works for one run");
         let answer =
             self.call_retrying("hz_unlock", &words, REQUEST_TIMEOUT).map_err(self.connector.link_lost_error())?;
         self.held_lock = Some(HeldLock { released: true, ..lock });

@@ -28,7 +28,7 @@ pub const REGISTER: &str = include_str!("register.sh");
 pub const LOOK: &str = include_str!("look.sh");
 pub const LOCK: &str = include_str!("lock.sh");
 pub const STEPS: &str = include_str!("steps.sh");
-pub const LEADER: &str = include_str!("supervisor.sh");
+pub const SUPERVISOR: &str = include_str!("supervisor.sh");
 /// The functions of [`LOOK`] and of [`LOCK`] that are called. All others are in [`STEPS`] or need
 /// it.
 pub const LOOK_FUNCTIONS: [&str; 6] = ["hz_look", "hz_ahead", "hz_feed", "hz_plain", "hz_kill", "hz_syslog"];
@@ -130,9 +130,9 @@ mod tests {
     /// Over SSH the shell that greets is not the shell that reads the calls.
     #[test]
     fn nothing_that_is_called_after_the_greeting_is_known_to_the_greeting_alone() {
-        const STATION: &str = include_str!("takeover.sh");
+        const TAKEOVER: &str = include_str!("takeover.sh");
         let greets = HELLO.lines().filter_map(|l| l.split_once("() {")).map(|(name, _)| name);
-        let later = [FRAME, LOOK, REGISTER, LOCK, STEPS, LEADER, STATION].map(minify).concat();
+        let later = [FRAME, LOOK, REGISTER, LOCK, STEPS, SUPERVISOR, TAKEOVER].map(minify).concat();
         let words: Vec<&str> = later.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').collect();
         let missing: Vec<&str> = greets.filter(|name| words.contains(name)).collect();
         assert_eq!(missing, [""; 0], "they belong into a part that both shells get");

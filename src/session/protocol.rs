@@ -5,7 +5,7 @@
 
 use super::look_ahead::LooksAhead;
 use super::prelude::{
-    COMMAND_LOOP, FRAME, FunctionSet, HELLO, LEADER, LOCK, LOOK, OWN_PROCESS_GROUP, REGISTER, STEPS, eval_text,
+    COMMAND_LOOP, FRAME, FunctionSet, HELLO, LOCK, LOOK, OWN_PROCESS_GROUP, REGISTER, STEPS, SUPERVISOR, eval_text,
     initial_command, minify, quote_source, text_word,
 };
 use super::privilege::{self, Become, PasswordPrompt};
@@ -239,7 +239,7 @@ impl Link {
         self.required = self.required.max(FunctionSet::needed_by(function.as_bytes()));
         if self.loaded < FunctionSet::Lock && self.required >= FunctionSet::Lock {
             let lock = [REGISTER, LOCK].map(minify).concat();
-            let text = format!("hz_leader={}\n{lock}", quote_source(minify(LEADER).as_bytes()));
+            let text = format!("hz_leader={}\n{lock}", quote_source(minify(SUPERVISOR).as_bytes()));
             message.extend(eval_text(&text));
         }
         if self.loaded < FunctionSet::Steps && self.required >= FunctionSet::Steps {

@@ -16,7 +16,7 @@ use crate::node_client::{ClaimStatus, Unreachable};
 use crate::records::claim::Claim;
 use std::time::Duration;
 
-const STATION: &str = include_str!("takeover.sh");
+const TAKEOVER: &str = include_str!("takeover.sh");
 /// The limit for a plan with several journals.
 const COPY_CAP: usize = 64 << 20;
 
@@ -47,7 +47,7 @@ pub struct LeftoverClaim {
 pub struct FetchedReplica {
     pub plan: Vec<u8>,
     /// The control host that worked on the run last on this node.
-    pub station: String,
+    pub control_host: String,
     /// One journal for each time that the run took the lock.
     pub journals: Vec<Vec<u8>>,
 }
@@ -71,7 +71,8 @@ fn denied(dir: &str) -> LinkLost {
 impl NodeSession {
     /// Sends the functions for a takeover. Other sessions do not need them.
     fn load_functions(&mut self) -> Result<(), LinkLost> {
-        let line = [b"eval \"$(hz_put ", &printf_word(super::prelude::minify(STATION).as_bytes())[..], b")\""].concat();
+        let line =
+            [b"eval \"$(hz_put ", &printf_word(super::prelude::minify(TAKEOVER).as_bytes())[..], b")\""].concat();
         self.idle_channel()?.queue_before(&line);
         Ok(())
     }
@@ -178,10 +179,10 @@ impl NodeSession {
         if parts.len() < 2 {
             return Ok(None);
         }
-        let (plan, station) = (parts.remove(0), parts.remove(0));
-        let station = String::from_utf8_lossy(&station).trim().to_string();
+        let (plan, control_host) = (parts.remove(0), parts.remove(0));
+        let control_host = String::from_utf8_lossy(&control_host).trim().to_string();
         // An incomplete plan becomes an empty one. The reader reports it.
         let plan = unpack_plan(&plan).unwrap_or_default();
-        Ok(Some(FetchedReplica { plan, station, journals: parts }))
+        Ok(Some(FetchedReplica { plan, control_host, journals: parts }))
     }
 }

@@ -132,8 +132,8 @@ pub struct StateDirReport {
     pub unrecorded: Option<String>,
 }
 
-pub fn json(roster: &NodesReport) -> String {
-    format!("{}\n", serde_json::to_string_pretty(roster).expect("it is plain data"))
+pub fn json(report: &NodesReport) -> String {
+    format!("{}\n", serde_json::to_string_pretty(report).expect("it is plain data"))
 }
 
 /// `0.4 ms`, `12 ms`, `1.2 s`, `3 min`, `2 h`, `5 days`.
@@ -207,23 +207,23 @@ impl NodeReport {
 }
 
 /// The report as text.
-pub fn text(roster: &NodesReport, style: &Style) -> String {
+pub fn text(report: &NodesReport, style: &Style) -> String {
     let mut out = Vec::new();
     if style.verbose >= 0 {
-        out.extend(table(&roster.nodes, style));
+        out.extend(table(&report.nodes, style));
     }
     if style.verbose > 0 {
-        roster.nodes.iter().for_each(|m| out.extend(node_details(m, style)));
+        report.nodes.iter().for_each(|m| out.extend(node_details(m, style)));
     } else {
-        roster.nodes.iter().filter(|m| !m.ready).for_each(|m| {
+        report.nodes.iter().filter(|m| !m.ready).for_each(|m| {
             out.push(String::new());
             out.extend(reasons(m, style));
         });
-        out.extend(warnings(&roster.nodes, style));
-        out.extend(notes(&roster.nodes, style));
+        out.extend(warnings(&report.nodes, style));
+        out.extend(notes(&report.nodes, style));
     }
     out.push(String::new());
-    out.extend(verdict(roster, style));
+    out.extend(verdict(report, style));
     // With `-q` the output begins without an empty line.
     let from = out.iter().position(|l| !l.is_empty()).unwrap_or(0);
     out[from..].iter().fold(String::new(), |all, l| all + l.trim_end() + "\n")
@@ -392,8 +392,8 @@ fn node_details(m: &NodeReport, style: &Style) -> Vec<String> {
     out
 }
 
-fn verdict(roster: &NodesReport, style: &Style) -> Vec<String> {
-    let (all, ready) = (roster.nodes.len(), roster.nodes.iter().filter(|m| m.ready).count());
+fn verdict(report: &NodesReport, style: &Style) -> Vec<String> {
+    let (all, ready) = (report.nodes.len(), report.nodes.iter().filter(|m| m.ready).count());
     let m = style.symbols();
     let (text, ink) = match (all, ready) {
         (1, 1) => (format!("{} The node is ready.", m.yes), Emphasis::Good),
@@ -403,7 +403,7 @@ fn verdict(roster: &NodesReport, style: &Style) -> Vec<String> {
         (all, 1) => (format!("{} 1 of {all} nodes is ready.", m.no), Emphasis::Bad),
         (all, ready) => (format!("{} {ready} of {all} nodes are ready.", m.no), Emphasis::Bad),
     };
-    let exit = if roster.ready { "exit 0" } else { "exit 4" };
+    let exit = if report.ready { "exit 0" } else { "exit 4" };
     with_right_note(&text, exit, style.width).iter().map(|l| style.paint(ink, l)).collect()
 }
 

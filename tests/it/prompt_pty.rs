@@ -420,17 +420,17 @@ fn the_failure_menu_offers_only_what_is_offered() {
 /// Who has learnt a key in one menu presses it in the next one.
 #[test]
 fn no_key_does_harm_where_it_had_another_meaning() {
-    use Choice::{Extend, LookAgain, Quit, Retry, Undo, Vouch};
+    use Choice::{Attest, Extend, LookAgain, Quit, Retry, Undo};
     let step = || "p/s/x".to_string();
     let overdue = || Question::Overdue { step: step(), lines: vec![], after: Duration::from_secs(300) };
     let unknown = || Question::Unknown { step: step(), lines: vec![] };
     let manual = || Question::Manual { step: step(), undo: false, lines: vec![], capture: None };
-    let menu = || failure(&[Retry, LookAgain, Extend, Vouch, Undo, Quit]);
+    let menu = || failure(&[Retry, LookAgain, Extend, Attest, Undo, Quit]);
     let refused = [
         (overdue(), "e", "w", Answer::Choice(Extend, None)),
         (menu(), "e", "w", Answer::Choice(Extend, None)),
         (menu(), "k", "c", Answer::Choice(LookAgain, None)),
-        (menu(), "v", "a", Answer::Choice(Vouch, None)),
+        (menu(), "v", "a", Answer::Choice(Attest, None)),
         (menu(), "d", "l", Answer::Choice(LookAgain, None)),
         (unknown(), "d", "h", Answer::Choice(Choice::Happened, None)),
         (manual(), "d", "y", Answer::Yes),
@@ -502,7 +502,7 @@ fn every_other_question_has_its_words() {
     let overdue = || Question::Overdue { step: step(), lines: lines(), after: Duration::from_secs(300) };
     let asks = "[w]ait longer  [k]ill it  [q]uit, leave it running  [?]: ";
     q(overdue(), asks, "w\r", Answer::Choice(Choice::Extend, None));
-    q(overdue(), asks, "k\r", Answer::Choice(Choice::EndIt, None));
+    q(overdue(), asks, "k\r", Answer::Choice(Choice::Kill, None));
     q(overdue(), asks, "q\r", Answer::Choice(Choice::Quit, None));
     let attest = || Question::Attest { node: "xcatmn1".into(), lines: lines() };
     q(attest(), "Type `xcatmn1` to attest that it is inactive  [n]o: ", "xcatmn1\r", text("xcatmn1"));

@@ -312,7 +312,7 @@ stories! {
     };
     a_deadline_with_an_operator_is_ended_and_checked: plain(vec![change("x", "a")]), |s| {
         let mut s = s.acts("make x", &[CommandBehaviour::Slow(900)]);
-        s.run_with_operator(&[Answer::Yes, choose(Choice::EndIt)]);
+        s.run_with_operator(&[Answer::Yes, choose(Choice::Kill)]);
         s
     };
     a_deadline_with_an_operator_is_left_running_and_locked: plain(vec![change("x", "a")]), |s| {

@@ -460,7 +460,7 @@ impl Story {
             settings: RunOptions {
                 holder: "me@here".into(),
                 probe: secs(2),
-                vouched: secs(600),
+                attestation_lifetime: secs(600),
                 ..RunOptions::default()
             },
             secrets: BTreeMap::new(),
