@@ -17,6 +17,7 @@ mod catalog_run; // these texts, run
 mod copy; // a file of another node
 mod crash; // SIGKILL at any time, then `resume`
 mod demo; // the built-in demo and its tour
+mod digests;
 mod dry_run; // what is shown is what runs
 mod evidence; // what proves that a node is inactive
 mod exit_codes; // how a run ends, and its exit code

@@ -1,0 +1,46 @@
+//! The digests in answers files do not change by accident.
+//!
+//! `tests/golden/digests.txt` has those of the demo and of the released playbooks. A digest may change only if a command was corrected.
+//! Then list the gate in `CHANGELOG.md` and write the file anew with `HAWIZ_BLESS=1`.
+
+use crate::support::{TestCluster, bless};
+use std::path::Path;
+
+/// Folders of `examples`, each with the procedures that its site file can plan.
+const EXAMPLES: [(&str, &[&str]); 5] = [
+    ("demo", &["activate", "deactivate", "failover"]),
+    ("xcat", &["setup", "activate", "deactivate", "failover"]),
+    ("brest", &["failover"]),
+    ("osmh", &["setup", "activate", "deactivate", "failover"]),
+    ("rhel-ha-aws", &["failover"]),
+];
+
+#[test]
+fn the_gates_of_the_demo_and_the_released_playbooks_keep_their_digests() {
+    let (root, folder) = (Path::new(env!("CARGO_MANIFEST_DIR")), TestCluster::new(""));
+    let mut lines = String::new();
+    for (example, procedures) in EXAMPLES {
+        let site = root.join(format!("examples/{example}/hawiz.toml")).display().to_string();
+        let parsed: toml::Table = std::fs::read_to_string(&site).expect("it is shipped").parse().expect("it is TOML");
+        let nodes: Vec<&String> = parsed["nodes"].as_table().expect("a site has nodes").keys().collect();
+        for procedure in procedures {
+            let mut args = vec!["plan", procedure, "--site", &site, "--format", "json"];
+            match *procedure {
+                "failover" => args.extend(["--from", nodes[0], "--to", nodes[1]]),
+                _ => args.extend(["--on", nodes[0]]),
+            }
+            let plan: serde_json::Value =
+                serde_json::from_str(&folder.hawiz(&args).exits_with(0).out).expect("it is JSON");
+            for stage in plan["plan"]["stages"].as_array().expect("a plan has stages") {
+                lines += &format!("{example} {procedure} {} {}\n", stage["id"], stage["digest"]);
+            }
+        }
+    }
+    let path = root.join("tests/golden/digests.txt");
+    if bless() {
+        std::fs::write(&path, &lines).expect("the expectation can be written");
+    }
+    let recorded = std::fs::read_to_string(&path).expect("the digests are recorded");
+    let changed: Vec<&str> = lines.lines().filter(|line| !recorded.contains(line)).collect();
+    assert!(recorded == lines, "answers files would be refused; new or changed gates:\n{}", changed.join("\n"));
+}
