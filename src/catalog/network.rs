@@ -58,7 +58,8 @@ pub struct Add {
     pub dev: Param,
     /// A label such as `eth0:0`, for IPv4 only. It begins with the interface's name and has at most 15 characters.
     pub label: Option<Param>,
-    /// Whether to announce the new location to the network (gratuitous ARP, unsolicited neighbour advertisement).
+    /// Whether to announce the new location to the network (gratuitous ARP, unsolicited neighbour advertisement). For IPv4 this takes
+    /// three seconds. With `"background"` the next step does not wait for it, and a failure of `arping` is not reported.
     pub announce: Option<Param>,
 }
 
@@ -144,7 +145,8 @@ pub(super) fn add(p: &Add, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     let prefix = args.take_param("prefix", &p.prefix, ParamShape::Prefix)?;
     let dev = args.take_param("dev", &p.dev, ParamShape::Device)?;
     let has_label = args.take_optional("label", &p.label, ParamShape::Label)?;
-    let announce = args.take_bool("announce", &p.announce)?;
+    let in_background = p.announce.as_ref().is_some_and(|how| how.0 == "background");
+    let announce = in_background || args.take_bool("announce", &p.announce)?;
     let family = family(address.as_deref());
 
     let bits: Option<u32> = prefix.as_deref().and_then(|n| n.parse().ok());
@@ -169,7 +171,7 @@ pub(super) fn add(p: &Add, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     let mut v4 = ADD_4.replace("BRD", brd).replace("LABEL", if has_label { " label @label@" } else { "" });
     let v6 = ADD_6.replace("ANNOUNCE", if announce { ANNOUNCE_6 } else { "" });
     if announce {
-        v4 += ANNOUNCE_4;
+        v4 += if in_background { "announce_in_background @address@ @dev@\n" } else { ANNOUNCE_4 };
     }
     Ok(Recipe {
         done: Some(args.fill_look("address_serves @address@ @dev@")),

@@ -294,3 +294,13 @@ address_interface() {
   fi
   echo "$2 $3"
 }
+announce_in_background() {
+  # ADDRESS DEV: announces it three times, a second apart, and does not wait for that.
+  # It stops if the address leaves this node
+  command -v arping >/dev/null || { not_announced; return; }
+  for _n in 1 2 3; do
+    [ "$_n" = 1 ] || [ -n "$(address_list "$1" "$2")" ] || break
+    arping -U -c 1 -I "$2" "$1" &
+    sleep 1
+  done </dev/null >/dev/null 2>&1 &
+}
