@@ -369,7 +369,7 @@ const TERMS: &[(&str, &str)] = &[
     (
         "undo",
         "The command that reverses a change. `hawiz rollback` undoes all changes of a run, the last \
-         one first; what was so before the run stays. `no-return` gives the reason why a change \
+         one first; what was already done stays. `no-return` gives the reason why a change \
          cannot be undone: a rollback ends there. If an undo fails, the run is *stuck* (exit 10).",
     ),
     (
@@ -398,7 +398,7 @@ const TERMS: &[(&str, &str)] = &[
          in between, or if the node cannot be reached. hawiz runs the step's check first, and never \
          guesses. Look at the node, then `hawiz resume`.",
     ),
-    ("already", "It was so before the run. Nothing was changed, and a rollback leaves it as it is."),
+    ("already", "Its check was true before the run. Nothing was changed, and a rollback leaves it as it is."),
     (
         "degraded",
         "The run finished, but a step with on-failure = \"continue\" failed, or a step was left out: \

@@ -64,7 +64,7 @@ impl Engine<'_> {
                 match result.answer {
                     LookAnswer::Yes => {}
                     LookAnswer::No => {
-                        let why = format!("`{title}` was so on {node}, but is no longer: {}", result.summary());
+                        let why = format!("`{title}` was true on {node}, but is no longer: {}", result.summary());
                         self.record(Event::Noted { text: why.clone() })?;
                         // Its turn comes again after its stage's gate, which needs an operator who
                         // has seen this.

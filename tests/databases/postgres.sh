@@ -59,7 +59,23 @@ hz status
 
 say "back, to a primary with synchronous replication"
 psql -Xqw -h "$(address a)" -c "alter system set synchronous_standby_names = 'any 1 (b, c)'" -c "select pg_reload_conf()"
-hz failover --from b --to a --yes
+case $route in
+  pgbouncer)
+    say "hawiz is killed while the clients wait; the resumed run ends the pause"
+    "$hawiz" --site "$dir/hawiz.toml" --playbook "$playbook" failover --from b --to a --yes >"$dir/killed" &
+    until grep -q "change: Stop PostgreSQL" "$dir/killed"; do kill -0 $!; sleep 0.02; done
+    kill -9 $!
+    wait $! || :
+    hz resume --yes ;;
+  haproxy)
+    say "a router that does not answer is corrected later"
+    sed -i 's/^via = \["sh"\]/via = ["false"]/' "$dir/hawiz.toml"
+    refused 8 "HAProxy uses only a" failover --from b --to a --yes
+    sed -i 's/^via = \["false"\]/via = ["sh"]/' "$dir/hawiz.toml"
+    hz activate --on a --yes
+    hz settle --reason "corrected by activate" ;;
+  *) hz failover --from b --to a --yes ;;
+esac
 rows "insert into t values (3)"
 
 say "c loses its network, then a as well, and its server; what only a has is lost"

@@ -495,7 +495,7 @@ fn what_a_later_step_took_back_is_not_expected_to_be_so_when_the_run_is_resumed(
     let broken = fails(3, "undo.none = \"nothing\"");
     let cluster = one_node_cluster(&[&step("Stop", ""), &start(""), &broken]);
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
-    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("`Stop` was so on a, but is no longer");
+    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("`Stop` was true on a, but is no longer");
     assert_eq!(cluster.trace("a"), ["stop", "start", "fails"]);
 
     let cluster = one_node_cluster(&[&step("Stop", ""), &start("reverses = \"go/stop\""), &broken]);

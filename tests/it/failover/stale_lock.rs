@@ -1,32 +1,17 @@
 //! A node that was away when a run ended still holds its lock when it is back: who knows that the run is over gives it back.
 
-use super::two_nodes::{PLAYBOOK, pair};
+use super::two_nodes::pair;
 use crate::support::{CommandOutput, TestCluster};
 
-/// The way to `a` ends when there is a file `off`, and its sessions with it.
-fn cluster() -> TestCluster {
+/// `b` has taken over, and each connection to `a` broke at the request to give its lock back.
+fn cluster_with_stale_lock() -> TestCluster {
     let cluster = pair("");
     let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("it was written just now");
-    let dir = cluster.dir.display();
-    let way = format!(
-        "via = [\"sh\", \"-c\", \"test ! -e {dir}/off || exit 255; echo $$ >>{dir}/sessions; exec env NODE=a sh\"]"
-    );
-    cluster.write_file("hawiz.toml", &site.replacen("via = [\"env\", \"NODE=a\", \"sh\"]", &way, 1));
-    let last = "  [[activate.step]]\n  name = \"Last\"\n  run.sh = 'echo last >>\"$w/$node/trace\"; test ! -e \"$w/lose\" || { \
-        : >\"$w/../off\"; xargs kill -KILL <\"$w/../sessions\" || :; }'\n  undo.none = \"nothing\"\n";
-    cluster.playbook(&format!("{PLAYBOOK}{last}"));
-    cluster
-}
-
-/// `b` has taken over, and `a` went away before its lock could be given back.
-fn cluster_with_stale_lock() -> TestCluster {
-    let cluster = cluster();
-    cluster.write_file("w/lose", "");
+    cluster.write_file("hawiz.toml", &site.replacen(r#"via = ["env", "NODE=a", "sh"]"#, r#"via = ["sh", "way"]"#, 1));
+    cluster.write_file("way", "sed -u '/^hz_unlock /Q' | env NODE=a sh");
     cluster.hawiz(&["failover", "--from", "a", "--to", "b", "--yes"]).exits_with(0);
     assert!(cluster.locked("a") && !cluster.locked("b"), "it is left behind");
-    for file in ["off", "sessions", "w/lose"] {
-        std::fs::remove_file(cluster.dir.join(file)).expect("it was there");
-    }
+    cluster.write_file("way", "exec env NODE=a sh");
     cluster
 }
 
