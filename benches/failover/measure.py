@@ -3,6 +3,7 @@
 
 KIND: planned, slow (planned, over the slow way), unplanned (the host loses its power right before the command), or first (unplanned, and
 the address is taken before the services start). A client asks the service all the time; the time without service is what it has seen.
+HAWIZ_BENCH_TOOLS selects tools beside the lower bound, such as `hawiz,script.sh`.
 """
 
 import os
@@ -122,7 +123,9 @@ def median_and_range(values: Sequence[float]) -> str:
 def main() -> None:
     folder, rounds, kind = Path(sys.argv[1]).resolve(), int(sys.argv[2]), sys.argv[3]
     service = Service(folder, kind)
-    tools = [tool for tool in TOOLS if tool != "ansible" or ("HAWIZ_PEERS" in os.environ and not service.unplanned)]
+    tools = [tool for tool in TOOLS if tool in os.environ.get("HAWIZ_BENCH_TOOLS", tool).split(",") or tool == "lower bound"]
+    if service.unplanned or "HAWIZ_PEERS" not in os.environ:
+        tools = [tool for tool in tools if tool != "ansible"]
     times: dict[str, list[tuple[float, float, int]]] = {tool: [] for tool in tools}
     with service.client():
         source = service.active()

@@ -236,6 +236,9 @@ impl Engine<'_> {
                 self.execute(step, node, &claim, &command)?
             }
         };
+        if matches!(attempt.end, AttemptEnd::Exit(0)) {
+            self.look_ahead_on_peers(step, node);
+        }
         Ok(AttemptResult::Ran(attempt))
     }
 

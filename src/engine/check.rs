@@ -174,7 +174,7 @@ fn evidence_summary(step: &Step, results: &[(String, LookResult)]) -> String {
 /// Describes a check that refuses. Its title says what should be true.
 pub(crate) fn refusal_text(title: &str, node: &str, failure: &CheckFailure) -> String {
     let (how, why) = match failure {
-        CheckFailure::False(why) => ("not so", why),
+        CheckFailure::False(why) => ("check failed", why),
         CheckFailure::CannotTell(why) => ("cannot tell", why),
     };
     format!("{how}: `{title}` ({node}): {why}").trim_end_matches([':', ' ']).to_string()

@@ -107,6 +107,16 @@ impl Engine<'_> {
         self.ask_gate(lines).map(Some)
     }
 
+    /// Whether a stage of a failover that has begun passes its gate whatever its checks say: it has no
+    /// question, or `--yes` or the answers file would answer it again. Checks for that gate would only
+    /// prolong the outage.
+    pub(super) fn is_gate_settled(&self, stage: &Stage) -> bool {
+        let early = &self.position.early;
+        let is_prepared =
+            || early.answered.contains(&stage.id) && self.prompter.has_prepared(&gate_question(stage, Vec::new()));
+        self.plan.failover.is_some() && early.asked && (stage.gate == Gate::Open || is_prepared())
+    }
+
     /// Before the first change of a failover: finds out which later gates can be asked now.
     pub(super) fn find_later_gates(&mut self) -> EngineResult<Vec<(usize, GateResults)>> {
         let plan = self.plan;

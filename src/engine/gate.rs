@@ -34,7 +34,10 @@ impl Engine<'_> {
         if self.position.gate != GateState::NotAsked {
             return Ok(());
         }
-        let (pending, results) = self.forecast_changes(self.position.stage, from)?;
+        let (pending, results) = match self.is_gate_settled(&self.plan.stages[self.position.stage]) {
+            true => (true, GateResults::new()),
+            false => self.forecast_changes(self.position.stage, from)?,
+        };
         self.position.early.results = results;
         if pending {
             self.lock_and_ask()?;

@@ -10,6 +10,7 @@ use super::look::final_codes;
 use super::{Engine, LookRequest};
 use crate::node_client::NextLook;
 use crate::plan::{Location, Look, LookPurpose, Stage, Step, StepKind};
+use crate::records::event::PeerStatus;
 use std::time::Duration;
 
 /// More looks are not sent ahead.
@@ -66,6 +67,29 @@ impl<'a> Engine<'a> {
         }
     }
 
+    /// The command of a change on the target has ended. If an exclusive change follows, the other nodes
+    /// take the looks of its proof while the target checks the result.
+    pub(super) fn look_ahead_on_peers(&mut self, step: &Step, node: &str) {
+        let plan = self.plan;
+        let mut rest = plan.stages[self.position.stage].steps.iter().skip_while(|s| s.instance != step.instance);
+        if !rest.nth(1).is_some_and(|next| next.exclusive) || plan.target.as_deref() != Some(node) {
+            return;
+        }
+        for peer in plan.proof.iter().map(|proof| proof.node.as_str()) {
+            if peer != node && self.peers.status.get(peer) == Some(&PeerStatus::LookedAt) {
+                self.predict(peer, self.proof_looks(peer, false));
+                self.client.send_looks_ahead(peer);
+            }
+        }
+    }
+
+    /// The looks that prove a node inactive. `if_true` concerns only the first one.
+    fn proof_looks(&self, node: &str, if_true: bool) -> Vec<Predicted<'a>> {
+        let steps = self.plan.proof.iter().filter(|p| p.node == node).flat_map(|p| &p.steps);
+        let looks = steps.flat_map(|step| self.check_looks(step, node, LookPurpose::Proof)).enumerate();
+        looks.map(|(i, (step, look, purpose, _))| (step, look, purpose, if_true && i == 0)).collect()
+    }
+
     fn predict(&mut self, node: &str, looks: Vec<Predicted<'a>>) {
         let call = |(step, look, purpose, if_true): Predicted| {
             let request: LookRequest = self.look_request(step, node, look, purpose);
@@ -88,11 +112,7 @@ impl<'a> Engine<'a> {
             let is_current = n == self.position.stage;
             if !is_current {
                 if self.begins_target_activation(stage) && plan.target.as_deref() != Some(node) {
-                    let proof = plan.proof.iter().filter(|p| p.node == node).flat_map(|p| &p.steps);
-                    let mut proof: Vec<_> =
-                        proof.flat_map(|step| self.check_looks(step, node, LookPurpose::Proof)).collect();
-                    proof.iter_mut().skip(1).for_each(|look| look.3 = false);
-                    looks.extend(proof);
+                    looks.extend(self.proof_looks(node, true));
                     return looks;
                 }
                 if stage.preconditions().next().is_some() {
@@ -113,7 +133,9 @@ impl<'a> Engine<'a> {
                     looks.extend(check);
                     continue;
                 }
-                if !is_current || self.position.gate == GateState::NotAsked {
+                let has_gate =
+                    (!is_current || self.position.gate == GateState::NotAsked) && !self.is_gate_settled(stage);
+                if has_gate {
                     // Before the gate, hawiz checks which changes of the stage are needed.
                     let changes = stage.steps[i..].iter().filter(|s| s.is_change());
                     let mut needed = changes.flat_map(|s| self.change_looks(s, node)).collect::<Vec<_>>();
@@ -124,7 +146,7 @@ impl<'a> Engine<'a> {
                 let again = looks.len();
                 looks.extend(self.change_looks(step, node));
                 if let Some(look) = looks.get_mut(again) {
-                    look.3 = is_current && self.position.gate != GateState::NotAsked;
+                    look.3 = !has_gate;
                 }
                 return looks;
             }

@@ -71,7 +71,7 @@ impl Engine<'_> {
             let Some(evidence) = self.first_false_look(step, node, looks, within)? else {
                 return Ok(StepEnd::of(Outcome::Done));
             };
-            let why = format!("confirmed, but it is not so: {evidence}");
+            let why = format!("confirmed, but its check is false: {evidence}");
             let failed = Failure { why: why.clone(), tail: evidence, ..Failure::default() };
             match self.decide_after_failure(step, node, &failed) {
                 Ok(FailureAction::EndWith(outcome)) => return Ok(StepEnd::of(outcome)),

@@ -168,7 +168,7 @@ impl Engine<'_> {
                     Err(why) => why,
                 },
                 (LookAnswer::Yes, _) => continue,
-                (LookAnswer::No, LookPurpose::After) => format!("it ran, but it is not so: {}", result.summary()),
+                (LookAnswer::No, LookPurpose::After) => format!("it ran, but its check is false: {}", result.summary()),
                 (LookAnswer::No, _) => format!("it ran, but its verification is false: {}", result.summary()),
                 _ => format!("it ran, but {}", undecided_reason(&result)),
             };
@@ -196,10 +196,10 @@ impl Engine<'_> {
             return Ok(StepEnd { outcome: Outcome::Failed(format!("its end is not known ({why})")), code: None, tail });
         }
         match self.is_done_now(step, change, node)? {
-            // It was not so before and is so now: this run did it.
+            // Its check was false before and is true now: this run did it.
             Some(LookAnswer::Yes) => return self.verify_change(step, change, node, step.within, None, tail),
             Some(LookAnswer::No) => {
-                let why = format!("its end is not known ({why}), and it is not so now");
+                let why = format!("its end is not known ({why}), and its check is false now");
                 return Ok(StepEnd { outcome: Outcome::Failed(why), code: None, tail });
             }
             _ => {}

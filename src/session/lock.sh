@@ -20,11 +20,12 @@ umask 077
 # the node, so it does not get the lock.
 hz_gen='' hz_gone=''
 # Records when the lock holder last sent something. It is shown to others, and nothing is decided by
-# it. Costs no program. If the generation is gone, the end of the check's answer says so.
+# it. Costs no program. If the generation is gone, the end of the check's answer says so. The file
+# is not truncated, because ext4 would then write it to disk each time.
 hz_beat() {
   [ -n "$hz_gen" ] || return 0
   umask 022
-  { read -r hz_x hz_y </proc/uptime && hz_line "$hz_boot ${hz_x%.*}" >"$hz_gen/heard"; } 2>/dev/null
+  { read -r hz_x hz_y </proc/uptime && hz_line "$hz_boot ${hz_x%.*}" 1<>"$hz_gen/heard"; } 2>/dev/null
   umask 077
   if [ ! -d "$hz_gen" ]; then hz_taken "${hz_gen##*/}" && hz_gone=" $hz_v"; fi
 }

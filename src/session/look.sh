@@ -48,7 +48,8 @@ hz_feed() { # seq tag text stdin
 # A check that was sent along with the request before it. With 1 it is left out unless the check
 # before it was true, and so are all that follow. It is repeated for the given time, until it ends
 # with one of the codes; the first of them means true. Each try is an answer, and says whether
-# another one follows. The pauses are those of `next_retry` in the engine.
+# another one follows. A try costs no round trip and no record, so the pauses are shorter than those
+# of the engine: from 10 ms to a 32nd of the wait, and at least a quarter of the last try.
 hz_ahead() { # seq 0|1 codes centiseconds tag text
   if [ "$2" = 1 ] && [ "$hz_c" != 0 ]; then hz_skip=1; fi
   [ -z "$hz_skip" ] || return 0
@@ -60,9 +61,9 @@ hz_ahead() { # seq 0|1 codes centiseconds tag text
     hz_last=$hz_now
     [ "$hz_until" != 0 ] && [ -z "$hz_gone" ] && hz_clock && [ "$hz_now" -lt "$hz_until" ] || break
     hz_answer "$1" ' again'
-    hz_x=$(((hz_now - hz_first) / 8)) hz_y=$(((hz_now - hz_last) / 2))
+    hz_x=$(((hz_now - hz_first) / 32)) hz_y=$(((hz_now - hz_last) / 4))
     hz_x=$((hz_x > hz_y ? hz_x : hz_y))
-    hz_x=$((hz_x > 2 ? hz_x + 100 : 102))
+    hz_x=$((hz_x > 1 ? hz_x + 100 : 101))
     sleep "0.${hz_x#1}" 2>/dev/null || hz_until=0
     hz_clock
   done

@@ -187,7 +187,7 @@ fn four_when_a_check_refuses() {
     let ended = cluster.hawiz(&GO).exits_with(4);
     assert_eq!(
         last_line(&cluster, &ended),
-        "WARNING - run ended: not ready; nothing was changed; exit 4; because: not so: `is ready` (a): not today; a: not changed"
+        "WARNING - run ended: not ready; nothing was changed; exit 4; because: check failed: `is ready` (a): not today; a: not changed"
     );
     assert!(cluster.trace("a").is_empty() && !cluster.locked("a"));
     cluster.hawiz(&["resume", "--yes"]).exits_with(2);
@@ -287,7 +287,7 @@ fn a_step_by_hand_wants_no_answer_once_a_check_has_seen_it_done() {
     cluster
         .hawiz(&["activate", "--on", "a", "--yes", "--answers", "answers.toml"])
         .exits_with(6)
-        .prints("it is not so");
+        .prints("its check is false");
     let ended = cluster.hawiz(&["resume", "--yes"]).exits_with(4).prints("\n  manual activate/go/cable\n");
     assert!(ended.out.contains("\n[manual]\n\"activate/go/cable\" = \"\"    # done\n"), "{}", ended.out);
     cluster.write_file("w/cable", "");

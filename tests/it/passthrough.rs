@@ -159,7 +159,7 @@ fn where_nobody_can_be_asked_a_resume_says_that_its_end_is_not_known() {
     let told = CONSOLE.replace("stty -echo", "kill -TERM $PPID; while :; do sleep 0.05; done");
     cluster.playbook(&one_node(&[&told, &step("Next", "")]));
     type_answers(&cluster, &["activate"], PATIENCE, keys(vec![(GATE, "y\r")])).exits_with(6).prints("had the terminal");
-    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("its end is not known").prints("it is not so now");
+    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("its end is not known").prints("its check is false now");
     assert!(cluster.trace("a").is_empty());
 }
 

@@ -77,11 +77,14 @@ pub(super) fn run(common: &GlobalArgs, args: &InitArgs) -> CommandResult {
         write(Path::new(&new.path), &new.text)?;
     }
     write(site_path, &site)?;
-    // The `setup` of a shipped playbook may install a whole system, so only its own page suggests it.
-    let has_setup = what == SERVICE && playbook.procedure("setup").is_some();
+    // The `setup` of a shipped playbook may install a whole system, so only its own page suggests it. A replicated system
+    // runs already, and cannot fail over without it.
+    let is_replicated = playbook.procedure("rejoin").is_some();
+    let has_setup = (what == SERVICE || is_replicated) && playbook.procedure("setup").is_some();
     let next = include_str!("next_commands.txt").split_inclusive('\n');
-    let next: String = next.filter(|line| has_setup || !line.starts_with("  hawiz setup")).collect();
-    let next = next.replace("NODE", &nodes[0].name);
+    let next = next.filter(|line| has_setup || !line.starts_with("  hawiz setup"));
+    let next: String = next.filter(|line| is_replicated || !line.starts_with("  hawiz run rejoin")).collect();
+    let next = next.replace("NODE", &nodes[0].name).replace("STANDBY", &nodes.get(1).unwrap_or(&nodes[0]).name);
     // The flags stand before the subcommand.
     let program = SuggestedCommand::for_site("").to_string();
     print(&align_comments(&next.replace("\n  hawiz ", &format!("\n  {program}"))));

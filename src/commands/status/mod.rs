@@ -126,7 +126,14 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
     let reading = Reading::new(common, args.wait.timeout, false)?;
     let mut fleet = read_only_fleet(common, &loaded)?.answers_within(reading.limit);
     std::env::set_current_dir("/").ok();
-    let inspection = reading.inspect(plan, &mut fleet, true, BTreeMap::new());
+    // Runs of other control hosts are only seen by their locks.
+    let find_unfinished = || state_dir.map_or(Ok(None), |dir| journal::unfinished_of(dir, &system));
+    // Thousands of stored runs take as long as the nodes, so both are read at the same time.
+    let (inspection, all_finished) = std::thread::scope(|scope| {
+        let runs = std::thread::Builder::new().spawn_scoped(scope, || matches!(find_unfinished(), Ok(None)));
+        let inspection = reading.inspect(plan, &mut fleet, true, BTreeMap::new());
+        (inspection, runs.is_ok_and(|runs| runs.join().unwrap_or(false)))
+    });
     let nodes: Vec<String> = reachable_nodes(plan, &inspection).collect();
     let record = newest_system_record(plan, &nodes, &mut fleet);
     let mut locks = BTreeMap::new();
@@ -141,8 +148,8 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
             |b: &crate::session::BrokenLock| format!("run {} was stopped on {node} and not resumed: {}", b.run, b.why);
         stopped.extend(broken.iter().map(describe));
     }
-    // Runs of other control hosts are only seen by their locks.
-    let unfinished = state_dir.map(|dir| journal::unfinished_of(dir, &system)).unwrap_or(Ok(None));
+    // A run may have begun or ended while the nodes answered.
+    let unfinished = if all_finished && locks.is_empty() { Ok(None) } else { find_unfinished() };
     let (unfinished, unread) = unfinished.map_or_else(|e| (None, Some(e.message)), |run| (run, None));
     let unreadable = unread.is_some() || !findings.is_empty();
     findings.append(&mut stopped);

@@ -38,7 +38,7 @@ fn a_target_that_is_not_fit_leaves_the_source_its_power() {
     let ended = cluster.hawiz(&UNPLANNED).exits_with(4);
     assert!(
         ended.out.ends_with(
-            "because: b is not fit to take over, so a keeps its power: not so: `the data is here` (b): no data on b; b: not changed; \
+            "because: b is not fit to take over, so a keeps its power: check failed: `the data is here` (b): no data on b; b: not changed; \
              next: a check that can only be true after a was deactivated needs `early = false` in the playbook\n"
         ),
         "{}",
@@ -72,7 +72,7 @@ fn a_target_that_is_not_fit_leaves_the_source_as_it_is() {
     let ended = cluster.hawiz(&PLANNED).exits_with(4);
     assert!(
         failure_reason(&ended).starts_with(
-            "b is not fit to take over, so a is left as it is: not so: `the data is here` (b): no data on b\n"
+            "b is not fit to take over, so a is left as it is: check failed: `the data is here` (b): no data on b\n"
         ),
         "{}",
         ended.out
@@ -139,8 +139,9 @@ fn a_target_that_is_not_fit_any_more_keeps_a_source_that_was_treated_as_lost_its
     let ended = answer_prompts(&cluster, &["failover", "--from", "a", "--to", "b"], &answers).exits_with(6);
     let screen = console::strip_ansi_codes(&ended.out).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
-        screen
-            .contains("b is not fit to take over, so a keeps its power: not so: `the data is here` (b): no data on b"),
+        screen.contains(
+            "b is not fit to take over, so a keeps its power: check failed: `the data is here` (b): no data on b"
+        ),
         "{screen}"
     );
     assert_eq!(super::two_nodes::fence_requests(&cluster), [""; 0]);

@@ -33,7 +33,7 @@ fn beside_a_command_stands_what_that_command_says() {
 #[test]
 fn a_check_that_refuses_says_what_is_not_so() {
     let cluster = one(&["name = \"the disk is free\"\ncheck.sh = 'echo held by b; exit 1'"]);
-    let because = "not so: `the disk is free` (a): held by b";
+    let because = "check failed: `the disk is free` (a): held by b";
     let run = cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(4);
     assert!(run.out.contains(&format!("; because: {because}; ")), "{}", run.out);
     let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun"]).exits_with(4);
