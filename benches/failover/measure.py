@@ -28,8 +28,14 @@ TOOLS = {
     "script.sh": "shell script, one SSH connection",
     "hawiz": "hawiz",
     "hawiz wait": "hawiz, start commands that wait",
+    "hawiz together": "hawiz, both services at the same time",
+    "lower bound together": "the services' own commands, both at the same time",
     "ansible": "Ansible",
 }
+
+
+def together(tool: str) -> str:
+    return "true" if tool.endswith(" together") else "false"
 
 
 class Service:
@@ -54,10 +60,11 @@ class Service:
     def command(self, tool: str, source: str, target: str) -> list[str]:
         hosts = [str(self.folder), self.way, source, target]
         if not tool.startswith("hawiz"):
-            script = {"lower bound": "lower-bound.sh", "ansible": "ansible.sh"}.get(tool, tool)
+            script = {"lower bound": "lower-bound.sh", "ansible": "ansible.sh"}.get(tool.removesuffix(" together"), tool)
             return ["ip", "netns", "exec", "hzbench-op", str(HERE / script), *hosts, *(["unplanned"] if self.unplanned else [])]
         options = ["--from", source, "--to", target, "--yes", "--set", f"address={'first' if self.address_first else 'last'}"]
         options += ["--set", f"start={'wait' if tool.endswith('wait') else 'return'}"]
+        options += ["--set", f"together={together(tool)}"]
         if self.unplanned:
             answers = self.folder / f"answers.{source}.toml"
             answers.write_text(f'[gates]\n"fence/cut-the-power" = "{source}"\n"activate/take-over" = "yes"\n')
@@ -99,7 +106,7 @@ class Service:
         target = "b" if source == "a" else "a"
         if self.unplanned:
             self.hosts("power", source, "off")
-        environment = os.environ | {"ADDRESS": "first" if self.address_first else "last"}
+        environment = os.environ | {"ADDRESS": "first" if self.address_first else "last", "TOGETHER": together(tool)}
         began = time.time()
         ran = subprocess.run(
             self.command(tool, source, target), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, env=environment, check=False
@@ -126,6 +133,8 @@ def main() -> None:
     tools = [tool for tool in TOOLS if tool in os.environ.get("HAWIZ_BENCH_TOOLS", tool).split(",") or tool == "lower bound"]
     if service.unplanned or "HAWIZ_PEERS" not in os.environ:
         tools = [tool for tool in tools if tool != "ansible"]
+    if kind != "planned":
+        tools = [tool for tool in tools if together(tool) == "false"]
     times: dict[str, list[tuple[float, float, int]]] = {tool: [] for tool in tools}
     with service.client():
         source = service.active()
