@@ -139,9 +139,12 @@ fn a_run_that_was_taken_over_before_its_first_change_is_the_others_too() {
     cluster.write_one_node_site();
     let first = FirstRun::start(&cluster, &["activate", "--on", "a", "--yes"]);
     wait_until("the node is locked and copied to", || cluster.locked("a") && !copies(&cluster, "a").is_empty());
+    // The copy is sent first. A run that has no record of its lock does not ask for it again.
+    let run = cluster.runs().pop().expect("it has begun");
+    let journal = cluster.dir.join(format!("here/runs/{run}/journal.jsonl"));
+    wait_until("the lock is recorded", || std::fs::read_to_string(&journal).is_ok_and(|j| j.contains("node-locked")));
     drop(first);
     cluster.write_file("w/go", "");
-    let run = cluster.runs().pop().expect("it has begun");
     hawiz_on_second_host(&cluster, &["unlock", "a", "--reason", "it is gone"]).exits_with(0);
     hawiz_on_second_host(&cluster, &["resume", "--from", "a", &run, "--yes"]).exits_with(0);
     assert_eq!(cluster.trace("a"), ["first"]);
