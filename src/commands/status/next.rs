@@ -166,7 +166,7 @@ mod tests {
             (lost(), vec!["failover --from a --unplanned", "nodes"]),
             (Situation { last_active: None, ..lost() }, vec!["failover --from a --unplanned", "nodes"]),
             // The last active node was seen inactive, so `a` was not active when it was lost.
-            (Situation { last_active: Some("b"), ..lost() }, vec!["nodes"]),
+            (Situation { last_active: Some("b"), ..lost() }, vec!["activate --on b", "nodes"]),
             // Nothing is left that could take over.
             (situation(Unknown, &[], &[]), vec!["nodes"]),
             (Situation { unfinished_run: run, ..lost() }, vec!["resume R", "rollback R", "nodes"]),
