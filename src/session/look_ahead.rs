@@ -21,24 +21,21 @@ const MAX_AGE: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub struct LooksAhead {
     checks: VecDeque<(NextLook, RunningLook)>,
-    /// When the request or the check before the next one had ended. `None`: the answers are useless.
+    /// The earliest time at which the next check can have begun. `None`: the answers are useless.
     since: Option<Duration>,
     /// Whether the check before the next one was true.
     was_true: bool,
-    /// For how long nobody read the link before the end of the request was read. The answers may be
-    /// older by this time.
-    unread: Duration,
 }
 
 impl LooksAhead {
     /// The request that they were sent with has ended.
     pub fn begin(&mut self, was_true: bool) {
-        (self.since, self.was_true) = (Some(now().saturating_sub(self.unread)), was_true);
+        (self.since, self.was_true) = (Some(now()), was_true);
     }
-    /// The same for a step that was followed after others.
+    /// The same for a step that was followed after others. Nobody read the link for this time, so
+    /// the answers may be older by it.
     pub fn begin_unread(&mut self, unread: Duration) {
-        self.unread = unread;
-        self.begin(false);
+        (self.since, self.was_true) = (Some(now().saturating_sub(unread)), false);
     }
     pub fn is_empty(&self) -> bool {
         self.checks.is_empty()
@@ -121,16 +118,15 @@ impl NodeSession {
             ahead.checks.clear();
             return None;
         }
+        let asked_at = now();
         let reply = match self.read_look(running, look.call.deadline) {
             Ok(reply) | Err(Broken::Late(reply)) => reply,
             Err(Broken::Lost(..)) => return None,
         };
         if let Some(link) = &mut self.link {
-            let is_useful = link.ahead.since.is_some();
-            link.ahead.begin(reply.code.is_some_and(|code| look.final_codes.first() == Some(&code)));
-            if !is_useful {
-                link.ahead.forget();
-            }
+            link.ahead.was_true = reply.code.is_some_and(|code| look.final_codes.first() == Some(&code));
+            // Only waiting shows that the next check began later: an answer that was there already may be old.
+            link.ahead.since = link.ahead.since.map(|since| since + now().saturating_sub(asked_at));
         }
         Some(reply)
     }
