@@ -212,17 +212,8 @@ impl Engine<'_> {
         if self.lock_and_ask()? {
             return Ok(AttemptResult::CheckAgain);
         }
-        if step.exclusive && self.plan.exclusive {
-            let of = self.plan.stages[self.position.stage].of.as_deref();
-            if of.is_some() && of == self.plan.source() {
-                // The source of the failover is still active here, so every other node must be
-                // inactive.
-                self.prove_all_except(node)?;
-            } else {
-                self.peers.target_started = true;
-                self.prove_peers(true)?;
-            }
-            self.record_new_active_node(node)?;
+        if step.exclusive {
+            self.before_exclusive_change(node)?;
         }
         self.ensure_all_locked(node)?;
         let (claim, command) = match self.record_intent(step, change, node, before)? {

@@ -4,7 +4,7 @@
 //! is reported, and the first value stays, because gates were answered with it.
 
 use super::failure::{Failure, FailureAction};
-use super::look::LookResult;
+use super::look::{LookResult, pause};
 use super::{Engine, EngineResult};
 use crate::plan::{Check, Location, LookAnswer, LookPurpose, Step, StepKind, TrueOn};
 use crate::records::event::{Event, Outcome};
@@ -40,7 +40,10 @@ impl Engine<'_> {
         self.record(Event::StepStarted { step: step.instance.clone(), title, node: node.clone(), number, of })?;
         let mut within = step.within;
         loop {
-            let (results, refused) = self.check_until(step, check, within)?;
+            let (results, refused) = match self.position.early.final_results.remove(&step.instance) {
+                Some(results) => (results, None),
+                None => self.check_until(step, check, within)?,
+            };
             let failure = match refused {
                 None => match self.store_answers(step, check, &results)? {
                     Ok(()) => {
@@ -90,15 +93,16 @@ impl Engine<'_> {
     ) -> EngineResult<(NodeResults, Option<CheckFailure>)> {
         let started_at = self.clock.now();
         loop {
+            let tried_at = self.clock.now();
             let results = self.check_once(step, check)?;
             let refusal = failure_reason(check, &results);
-            let spent = self.clock.now().saturating_sub(started_at);
+            let [spent, took] = self.elapsed([started_at, tried_at]);
             let unsettled = results.iter().any(|(_, s)| s.answer == LookAnswer::Unsettled);
             let limit = if unsettled { within.max(Duration::from_secs(10)) } else { within };
             if refusal.is_none() || spent >= limit || self.pending().is_some() {
                 return Ok((results, refusal));
             }
-            self.clock.sleep(step.every.min(limit.saturating_sub(spent).max(Duration::from_millis(50))));
+            self.clock.sleep(pause(step, limit, spent, took));
         }
     }
 

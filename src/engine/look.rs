@@ -68,10 +68,7 @@ impl LookResult {
     /// The pause before the next try, or `None` if the time is over. `spent`: the time since the
     /// first try. `took`: the duration of the last one.
     ///
-    /// An unsettled answer is waited for at least ten seconds. Most services are ready within a
-    /// fraction of a second. So the first pause is short, and each pause is an eighth of the total
-    /// wait, up to `every`: a service that is ready is noticed at most an eighth later. A pause is
-    /// at least half as long as the check, so that a busy node can start its services.
+    /// An unsettled answer is waited for at least ten seconds.
     pub(super) fn next_retry(
         &self,
         step: &Step,
@@ -81,8 +78,7 @@ impl LookResult {
     ) -> Option<Duration> {
         let limit = if self.answer == LookAnswer::Unsettled { within.max(Duration::from_secs(10)) } else { within };
         let finished = self.answer == LookAnswer::Yes || spent >= limit;
-        let pause = (spent / 8).max(took / 2).max(Duration::from_millis(20)).min(step.every);
-        (!finished).then(|| pause.min(limit.saturating_sub(spent).max(Duration::from_millis(50))))
+        (!finished).then(|| pause(step, limit, spent, took))
     }
 
     /// The evidence in one line.
@@ -97,6 +93,16 @@ impl LookResult {
             (None, e) => e,
         }
     }
+}
+
+/// The pause before the next try of a check that may be repeated for `limit`.
+///
+/// Most services are ready within a fraction of a second. So the first pause is short, and each pause
+/// is an eighth of the total wait, up to `every`: a service that is ready is noticed at most an eighth
+/// later. A pause is at least half as long as the check, so that a busy node can start its services.
+pub(super) fn pause(step: &Step, limit: Duration, spent: Duration, took: Duration) -> Duration {
+    let pause = (spent / 8).max(took / 2).max(Duration::from_millis(20)).min(step.every);
+    pause.min(limit.saturating_sub(spent).max(Duration::from_millis(50)))
 }
 
 fn code(reply: &LookReply) -> String {

@@ -9,7 +9,7 @@ use super::gate::GateState;
 use super::look::final_codes;
 use super::{Engine, LookRequest};
 use crate::node_client::NextLook;
-use crate::plan::{Location, Look, LookPurpose, Stage, Step, StepKind};
+use crate::plan::{Check, Location, Look, LookPurpose, Stage, Step, StepKind};
 use crate::records::event::PeerStatus;
 use std::time::Duration;
 
@@ -122,16 +122,23 @@ impl<'a> Engine<'a> {
             let first: usize = plan.stages[..n].iter().map(|s| s.steps.len()).sum();
             let steps = stage.steps.iter().enumerate().skip(if is_current { from } else { 0 });
             for (i, step) in steps.filter(|(i, step)| !self.is_finished(first + i, step)) {
-                if self.resolve_location(&step.place).as_deref() != Some(node) {
-                    return looks;
+                if self.position.early.final_results.contains_key(&step.instance) {
+                    continue;
                 }
-                if !step.is_change() {
+                if let StepKind::Check(Check { looks: on_all_nodes, .. }) = &step.what {
                     let check = self.check_looks(step, node, LookPurpose::Check);
                     if step.when.is_some() || check.len() != 1 {
                         return looks;
                     }
                     looks.extend(check);
+                    // What follows depends on the other nodes, too.
+                    if on_all_nodes.len() > 1 {
+                        return looks;
+                    }
                     continue;
+                }
+                if self.resolve_location(&step.place).as_deref() != Some(node) {
+                    return looks;
                 }
                 let has_gate =
                     (!is_current || self.position.gate == GateState::NotAsked) && !self.is_gate_settled(stage);
@@ -148,6 +155,10 @@ impl<'a> Engine<'a> {
                 if let Some(look) = looks.get_mut(again) {
                     look.3 = !has_gate;
                 }
+                // The changes that start with it are checked whatever its own check says.
+                let beside = stage.steps[i + 1..].iter().take_while(|s| s.with_previous && s.when.is_none());
+                let beside = beside.flat_map(|s| self.change_looks(s, node));
+                looks.extend(beside.map(|(step, look, purpose, _)| (step, look, purpose, false)));
                 return looks;
             }
         }

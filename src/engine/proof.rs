@@ -46,6 +46,23 @@ pub(crate) fn combine_checks(looks: impl IntoIterator<Item = (String, Option<Loo
 }
 
 impl Engine<'_> {
+    /// Proves the other nodes inactive, and records that this one becomes active.
+    pub(super) fn before_exclusive_change(&mut self, node: &str) -> EngineResult {
+        if self.plan.exclusive {
+            let of = self.plan.stages[self.position.stage].of.as_deref();
+            if of.is_some() && of == self.plan.source() {
+                // The source of the failover is still active here, so every other node must be
+                // inactive.
+                self.prove_all_except(node)?;
+            } else {
+                self.peers.target_started = true;
+                self.prove_peers(true)?;
+            }
+            self.record_new_active_node(node)?;
+        }
+        Ok(())
+    }
+
     /// Proves every peer inactive, or ends the run.
     pub(super) fn prove_peers(&mut self, again: bool) -> EngineResult {
         let plan = self.plan;
@@ -183,12 +200,18 @@ impl Engine<'_> {
             };
             return self.require_attestation(node, why);
         };
+        // Its power may have been switched on again since. A device may need seconds for its answer, so it is asked while
+        // the probes go on, and again if they took much longer.
+        let ask = again || self.position.last_changed_step.is_some();
+        let mut on = if ask { self.power_is_on(fence)? } else { None };
+        let answered_at = self.clock.now();
         if let Some(sign) = self.sign_of_life(node)? {
             return Ok(PeerStatus::Alive(sign));
         }
-        // Its power may have been switched on again since.
-        let ask = again || self.position.last_changed_step.is_some();
-        if ask && let Some(on) = self.power_is_on(fence)? {
+        if ask && on.is_none() && self.clock.now().saturating_sub(answered_at) >= MAX_CHECK_AGE {
+            on = self.power_is_on(fence)?;
+        }
+        if let Some(on) = on {
             return Ok(PeerStatus::Active(format!("its power is on again: {on}")));
         }
         Ok(PeerStatus::Fenced(fence.by.clone()))

@@ -2,6 +2,7 @@
 //!
 //! Invariant: all their intents are on disk before the first command is sent.
 //! Invariant: results are read, verified and recorded one after the other, in the order of the plan.
+//! Invariant: exclusive changes share a proof only if no other node is changed at the same time.
 //! Invariant: a failure on one node ends the run only after the results of the others are recorded.
 //!
 //! A run that ends in between is resumed like any other: it asks each node for the end of its command.
@@ -124,6 +125,9 @@ impl<'a> Engine<'a> {
             self.together.answers.extend(answers.map(|(step, result)| (step, LookPurpose::Before, now, result)));
             return Ok(Vec::new());
         }
+        if let Some(exclusive) = candidates.iter().find(|c| c.step.exclusive) {
+            self.before_exclusive_change(&exclusive.node)?;
+        }
         self.ensure_all_locked("")?;
         let (mut started, mut starts) = (Vec::new(), Vec::<StepStart>::new());
         self.with_one_write(|engine| {
@@ -152,6 +156,7 @@ impl<'a> Engine<'a> {
     /// The first step and those that may start with it, as far as they can be started now.
     fn candidates(&self, steps: &'a [Step]) -> Vec<Candidate<'a>> {
         let mut candidates: Vec<Candidate> = Vec::new();
+        let is_on_one_node = group(steps).all(|step| step.place == steps[0].place);
         for (offset, step) in group(steps).enumerate() {
             let (StepKind::Change(change), Some(node)) = (&step.what, self.resolve_location(&step.place)) else {
                 break;
@@ -162,7 +167,8 @@ impl<'a> Engine<'a> {
             if candidates.iter().filter(|c| c.node == node).count() == most {
                 break;
             }
-            if self.can_start(step, change, &node) {
+            let needs_own_proof = step.exclusive && self.plan.exclusive && !is_on_one_node;
+            if !needs_own_proof && self.can_start(step, change, &node) {
                 candidates.push(Candidate { offset: offset as u32, step, change, node, before: None });
             }
         }
@@ -197,7 +203,6 @@ impl<'a> Engine<'a> {
             && !self.position.skipped.contains(&step.instance)
             && !self.together.answers.iter().any(|(of, ..)| *of == step.instance)
             && !change.tty
-            && !(step.exclusive && self.plan.exclusive)
             && self.fenced_node(step).is_none()
             && self.skip_if_unreachable(step).is_none()
             && step.runtime_vars().iter().all(|var| self.runtime_value(&var.key).is_some())

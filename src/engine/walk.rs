@@ -111,7 +111,9 @@ impl Engine<'_> {
                 match self.skip_reason(step)? {
                     Some(outcome) => self.skip_step(step, outcome)?,
                     None => {
-                        self.look_ahead_from(&step.place, i + 1, 0);
+                        if !self.position.early.final_results.contains_key(&step.instance) {
+                            self.look_ahead_from(&step.place, i + 1, 0);
+                        }
                         self.check(step)?
                     }
                 }

@@ -46,6 +46,9 @@ pub struct Step {
     /// kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub early: Option<bool>,
+    /// If it was true then, it is not made again at its position.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_early: bool,
     /// The change lasts only for the run: it is undone at the end, however the run ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub temporary: bool,

@@ -114,6 +114,7 @@ impl Planner<'_> {
                 early: None,
                 temporary: false,
                 with_previous: false,
+                only_early: false,
                 if_reachable: false,
                 prefer: None,
                 reverses: Vec::new(),

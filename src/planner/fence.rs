@@ -200,6 +200,7 @@ impl FenceStepTemplate<'_> {
             early: None,
             temporary: false,
             with_previous: false,
+            only_early: false,
             if_reachable: false,
             prefer: None,
             reverses: Vec::new(),

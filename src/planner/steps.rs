@@ -5,7 +5,7 @@ use super::scope::{Binding, PlanContext, Scope, StepLocation};
 use super::{Planner, RoleBindings};
 use crate::catalog::{self, Action};
 use crate::plan::{self, Location, StepKind, TrueOn};
-use crate::playbook::{Located, OnFailure, Parallel, Place, Stage, Step};
+use crate::playbook::{Early, Located, OnFailure, Parallel, Place, Stage, Step};
 use crate::shell::{Value, Word};
 use std::ops::Range;
 use std::time::Duration;
@@ -248,7 +248,8 @@ impl Planner<'_> {
             capture,
             show: step.show,
             exclusive,
-            early: step.early,
+            early: step.early.map(|early| early != Early::No),
+            only_early: step.early == Some(Early::Only),
             temporary: step.temporary,
             with_previous: false,
             if_reachable: false,

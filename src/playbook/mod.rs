@@ -171,6 +171,16 @@ pub enum LoopSource {
     Named(Located<NamedList>),
 }
 
+/// Whether a check is made before the source of a failover stops anything.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Early {
+    No,
+    /// And again at its position.
+    Also,
+    /// And not again while there is no service.
+    Only,
+}
+
 /// What a change does not depend on, and so may start at the same time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Parallel {
@@ -243,7 +253,7 @@ pub struct Step {
     pub tty: bool,
     pub show: bool,
     pub exclusive: Option<bool>,
-    pub early: Option<bool>,
+    pub early: Option<Early>,
     pub temporary: bool,
     pub parallel: Parallel,
     pub prefer: Option<crate::plan::Prefer>,

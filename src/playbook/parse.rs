@@ -9,7 +9,8 @@ use super::raw::{Conditions, RawPlaybook, RawStage, RawStep};
 use super::reader::{Field, FromToml, Reader, TomlMap, TomlValue, ValueOrList};
 use super::references;
 use super::{
-    Condition, FORMAT, GateDef, Located, LookDef, OnFailure, Place, Playbook, Retry, Stage, Step, StepKind, UndoDef,
+    Condition, Early, FORMAT, GateDef, Located, LookDef, OnFailure, Place, Playbook, Retry, Stage, Step, StepKind,
+    UndoDef,
 };
 use crate::catalog::{Action, Check};
 use crate::plan::TrueOn;
@@ -335,7 +336,7 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     only("undo", &raw.undo.key, !check, "`run` and `manual`; a `check` changes nothing");
     only("no-return", &raw.no_return.key, !check, "`run` and `manual`; a `check` changes nothing");
     // `early = false` on a change: its guard runs only just before the step.
-    only("early", &raw.early.key, check || raw.early.value == Some(false), "`check` only");
+    only("early", &raw.early.key, check || raw.early.value == Some(Early::No), "`check` only");
     only("reverses", &raw.reverses.key, !check, "`run` and `manual`; a `check` changes nothing");
     only("temporary", &raw.temporary.key, kind == StepKeys::Run, "`run`: hawiz undoes it at the end of the run");
     let with = "`run` without `tty`; a `check` always runs on all its nodes at the same time";

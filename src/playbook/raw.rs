@@ -9,7 +9,7 @@ use super::reader::{
 };
 use super::table_macro::{table, words};
 use super::{
-    InputKind, InputValue, Located, LookDef, LoopSource, NamedList, OnFailure, Parallel, Stage, Step, UndoDef,
+    Early, InputKind, InputValue, Located, LookDef, LoopSource, NamedList, OnFailure, Parallel, Stage, Step, UndoDef,
 };
 use crate::plan::{Prefer, TrueOn};
 use crate::problem::did_you_mean;
@@ -269,8 +269,8 @@ table! {
         "show" show: bool,
         /// Whether hawiz proves again, just before this change, that every peer is inactive.
         "exclusive" exclusive: bool,
-        /// In a failover: whether the check also runs before the source stops anything.
-        "early" early: bool,
+        /// In a failover: whether the check also runs before the source stops anything, or only then.
+        "early" early: Early,
         /// Whether the change lasts only for the run: hawiz undoes it at the end, however the run ends.
         "temporary" temporary: bool,
         /// What starts at the same time: the change on all its nodes, also the items of its loop, or also the change before it.
@@ -321,6 +321,20 @@ words!(Prefer, "Prefer" {
     "highest" => Prefer::Highest,
     "lowest" => Prefer::Lowest,
 });
+
+impl FromToml for Early {
+    fn read(key: &str, value: TomlValue<'_>, r: &mut Reader) -> Option<Self> {
+        match value.get_ref() {
+            DeValue::String(word) if word.trim() == "only" => Some(Early::Only),
+            DeValue::Boolean(also) => Some(if *also { Early::Also } else { Early::No }),
+            other => {
+                let problem = format!("`{key}` does not know {}", describe_value(other));
+                r.error_with_hint(&value.span(), problem, "write `true`, `false` or `\"only\"`");
+                None
+            }
+        }
+    }
+}
 
 impl FromToml for Parallel {
     fn read(key: &str, value: TomlValue<'_>, r: &mut Reader) -> Option<Self> {

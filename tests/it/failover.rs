@@ -434,3 +434,20 @@ fn the_node_that_gives_up_may_have_an_exclusive_change_of_its_own() {
     cluster.hawiz(&["failover", "--from", "a", "--to", "b", "--yes"]).exits_with(0);
     assert!(cluster.dir.join("w/a/kept").exists() && cluster.dir.join("w/b/active").exists());
 }
+
+#[test]
+fn exclusive_changes_that_start_together_need_a_new_proof() {
+    let address = r#"  [[activate.step]]
+  name = "Take the address"
+  exclusive = true
+  parallel = "previous"
+  run.sh = 'echo address >>"$w/$node/trace"'
+  undo.none = "it is only a line"
+"#;
+    // The source becomes active again during the change before them.
+    let playbook = two_nodes::PLAYBOOK.replace("'echo prepare", r#"': >"$w/a/active"; echo prepare"#);
+    let cluster = pair("");
+    cluster.playbook(&(playbook + address));
+    cluster.hawiz(&PLANNED).prints("a is active");
+    assert_eq!(cluster.trace("b"), ["prepare"]);
+}

@@ -150,9 +150,10 @@ impl TextWriter<'_> {
         if let Some(from) = self.plan.source().filter(|_| n > 0) {
             let (checks, one) = if n == 1 { ("check is", "it is") } else { ("checks are", "one is") };
             let from = harmless(from);
+            let also = if stage.steps.iter().any(|s| self.early.has(s) && s.only_early) { "" } else { " also" };
             self.prose(
                 2,
-                &format!("{n} {checks} also made before {from} stops anything: if {one} false, nothing is changed."),
+                &format!("{n} {checks}{also} made before {from} stops anything: if {one} false, nothing is changed."),
             );
         }
     }

@@ -147,3 +147,22 @@ fn a_target_that_is_not_fit_any_more_keeps_a_source_that_was_treated_as_lost_its
     assert_eq!(super::two_nodes::fence_requests(&cluster), [""; 0]);
     assert_eq!((cluster.trace("a"), cluster.trace("b")), (vec!["stop".into()], Vec::<String>::new()));
 }
+
+#[test]
+fn a_check_that_is_only_early_refuses_early_and_is_not_made_again() {
+    // The check is true only while `a` is active, and only if `b` has the data.
+    let stage = r#"[[activate]]
+stage = "Take over"
+  [[activate.step]]
+  name = "the data is here"
+  early = "only"
+  check.sh = 'test -e "$w/a/active" && test -e "$w/b/data"'
+"#;
+    let cluster = pair("");
+    cluster.playbook(&PLAYBOOK.replacen("[[activate]]\nstage = \"Take over\"\n", stage, 1));
+    cluster.hawiz(&PLANNED).exits_with(4);
+    assert_unchanged(&cluster);
+    cluster.write_file("w/b/data", "");
+    cluster.hawiz(&PLANNED).exits_with(0);
+    assert_eq!(cluster.trace("b"), ["prepare", "start"]);
+}

@@ -79,6 +79,7 @@ fn step(name: &str, on: &str, what: StepKind) -> Step {
         early: None,
         temporary: false,
         with_previous: false,
+        only_early: false,
         if_reachable: false,
         prefer: None,
         reverses: Vec::new(),

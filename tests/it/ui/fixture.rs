@@ -66,6 +66,7 @@ pub fn step(on: &str, id: &str, item: Option<(&str, &str)>, title: &str, what: S
         early: None,
         temporary: false,
         with_previous: false,
+        only_early: false,
         if_reachable: false,
         prefer: None,
         reverses: Vec::new(),
