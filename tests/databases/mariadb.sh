@@ -58,6 +58,9 @@ sql b "select n from app.written" | nothing_is_lost
 
 say "c loses its network, then b; what only b has is lost with its power"
 cut_off c
+# a receives the next row, but cannot apply it.
+sql a "lock table app.written read; do sleep(600)" 2>/dev/null &
+until blocker=$(sql a "select id from information_schema.processlist where state = 'User sleep'") && [ -n "$blocker" ]; do sleep 0.1; done
 put 1000002
 ip link set to-b down
 sql b "insert into app.written values (1000003)"
@@ -65,7 +68,22 @@ lose b
 connect c
 cut_off b
 refused 4 "a has more than c" failover --from b --to c --unplanned --attest b --yes
-hz failover --from b --to a --unplanned --attest b --yes
+
+say "a lags: it does not get the address, and hawiz stops waiting when the replication stops"
+: >"$dir/refused"
+{ until grep -q "change: Wait until a" "$dir/refused"; do [ -e "$dir/refused" ] || exit; sleep 0.1; done
+  sql a "kill $(sql a "select id from information_schema.processlist where command = 'Slave_SQL'")"; } &
+refused 6 "it does not apply what it has received" failover --from b --to a --unplanned --attest b --yes
+[ -z "$(in_net a ip -o addr show to "$vip")" ]
+sql a "kill $blocker; start slave sql_thread"
+
+say "the promotion fails: a has the address, but takes no writes until the run is resumed"
+mkdir "$dir/a/conf.d/hawiz.cnf.new"
+refused 6 "Promote a" resume --attest b --yes
+[ -n "$(in_net a ip -o addr show to "$vip")" ]
+if put 1000008; then exit 1; fi
+rmdir "$dir/a/conf.d/hawiz.cnf.new"
+hz resume --attest b --yes
 put 1000004
 
 say "b comes back: it has a transaction of its own, so it gets a copy"
