@@ -1,0 +1,107 @@
+//! `hawiz explain`: describes the operations of the catalogue, terms and exit codes.
+
+mod operations;
+mod terms;
+
+pub use operations::{catalogue_tables, kind, kinds};
+
+use crate::catalog::{Library, meaning};
+use crate::console::{CommandResult, print, print_wrapped};
+use crate::problem::{Exit, Fatal, did_you_mean};
+use terms::{TERMS, exit_code_advice};
+
+pub(super) fn run(word: Option<&str>) -> CommandResult {
+    let text = match word {
+        None => overview(),
+        Some(word) => explain(word).ok_or_else(|| {
+            Fatal::new(Exit::Usage, format!("`{word}` is nothing that can be explained")).hint(hint(word))
+        })?,
+    };
+    // Shell text is not wrapped.
+    let at = ["\nExample\n", FUNCTION_TEXT].iter().find_map(|title| text.find(title));
+    let (prose, shell) = text.split_at(at.unwrap_or(text.len()));
+    print_wrapped(prose);
+    print(shell);
+    Ok(Exit::Ok)
+}
+
+/// Above the text of a shell function.
+const FUNCTION_TEXT: &str = "\nIts text\n";
+
+/// The list of everything that can be explained.
+pub fn overview() -> String {
+    let mut out = String::from(
+        "hawiz explain WORD\n\nStep kinds (check.KIND, done.KIND, when.KIND, verify.KIND; run.KIND, undo.KIND)\n",
+    );
+    for (word, about) in kinds() {
+        out += &format!("  {word:<20} {about}\n");
+    }
+    out += "\nExit codes (hawiz explain 6; hawiz explain exit-codes for all)\n";
+    for exit in Exit::ALL {
+        out += &format!("  {:<20} {}\n", exit.code(), exit.description());
+    }
+    out += "\nWords\n";
+    for (word, about) in TERMS {
+        out += &format!("  {word:<20} {}\n", about.split_once(". ").map_or(*about, |(first, _)| first));
+    }
+    out
+}
+
+/// The page of an operation, an exit code or a term.
+pub fn explain(word: &str) -> Option<String> {
+    // Messages use these words for it.
+    let word = if ["can't tell", "cannot tell", "unknown"].contains(&word) { "could-not-look" } else { word };
+    if word == "exit-codes" || word == "exit" {
+        let all: Vec<String> = Exit::ALL.iter().map(|e| format!("{:>3}  {}\n", e.code(), e.description())).collect();
+        return Some(format!("{}When several apply: 10, 7, 6, 9, 8, 5, 4, 3, 0.\n", all.concat()));
+    }
+    if let Some(exit) = Exit::ALL.iter().find(|e| word.trim_start_matches("exit-") == e.code().to_string()) {
+        return Some(format!("exit {}: {}\n{}\n", exit.code(), exit.description(), exit_code_advice(exit)));
+    }
+    let term = || TERMS.iter().find(|(w, _)| *w == word).map(|(w, about)| format!("{w}\n{about}\n"));
+    kind(word).or_else(term).or_else(|| function(word))
+}
+
+/// The page of a shell function that commands of the catalogue call.
+fn function(name: &str) -> Option<String> {
+    let library = Library::read();
+    let body = library.functions().iter().find(|f| f.name == name)?.body;
+    let meaning = meaning(name).map(|meaning| format!("It {meaning}.\n")).unwrap_or_default();
+    let text: String = body.lines().map(|line| format!("  {line}\n")).collect();
+    Some(format!("{name} · a shell function of the catalogue\n{meaning}{FUNCTION_TEXT}  {name}() {{\n{text}  }}\n"))
+}
+
+/// A hint for an unknown word.
+pub fn hint(word: &str) -> String {
+    let kinds = kinds();
+    let known = kinds.iter().map(|(w, _)| *w).chain(TERMS.iter().map(|(w, _)| *w)).chain(["exit-codes"]);
+    did_you_mean(word, known).unwrap_or_else(|| "`hawiz explain` lists what can be".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_function_of_a_command_has_a_page() {
+        let page = explain("service_is").expect("commands call it");
+        assert!(page.contains("It asks systemd whether"), "{page}");
+        assert!(page.contains("  service_is() {\n"), "{page}");
+    }
+
+    #[test]
+    fn every_command_that_a_page_names_exists() {
+        let terms = TERMS.iter().map(|(_, about)| about.to_string());
+        let advice = Exit::ALL.iter().map(|exit| exit_code_advice(exit).to_string());
+        for text in terms.chain(advice).chain([overview(), hint("zzz")]) {
+            for (at, prefix) in text.match_indices("hawiz ") {
+                // A command stands at the beginning, in backquotes or in parentheses; the rest are sentences.
+                if at == 0 || text[..at].ends_with(['`', '(']) {
+                    let rest = &text[at + prefix.len()..];
+                    let name = rest.split(|c: char| !c.is_ascii_lowercase()).next().unwrap_or_default();
+                    assert!(crate::cli::is_command(name), "`hawiz {name}` is no command: {text}");
+                }
+            }
+        }
+    }
+}
