@@ -65,6 +65,7 @@ case $route in
     "$hawiz" --site "$dir/hawiz.toml" --playbook "$playbook" failover --from b --to a --yes >"$dir/killed" &
     until grep -q "change: Stop PostgreSQL" "$dir/killed"; do kill -0 $!; sleep 0.02; done
     kill -9 $!
+    sed '/change: Pause/q' "$dir/killed" | grep "change: Write a checkpoint on b"
     wait $! || :
     hz resume --yes ;;
   haproxy)
