@@ -16,7 +16,7 @@ use crate::records::event::{Event, Outcome, Record};
 use crate::records::run_state::RunState;
 use crate::runner::notify::NotifySettings;
 use crate::runner::{Direction, Folders, PreparedRun, run_selection, unattended};
-use crate::site::AnswersFile;
+use crate::site::{AnswersFile, ROLLBACK_GATE};
 use crate::suggestion::{Hint, SuggestedCommand};
 use crate::ui::{Style, layout, report};
 use crate::{digest, engine, escape, load};
@@ -168,6 +168,9 @@ fn require_rollback_answer(plan: &Plan, state: &RunState, answers: &AnswersFile,
             "it makes a node active again, so it needs the answer of an activation: give --answers FILE with\n  \
              [gates]\n  \"rollback\" = \"{word}\""
         ),
+        _ if answers.gates.iter().any(|(id, _)| id.value == ROLLBACK_GATE) => {
+            "the answers file does not accept it: write `\"rollback\" = \"yes\"` under [gates]".to_string()
+        }
         _ => "`--yes` accepts it".to_string(),
     };
     Err(Fatal::new(Exit::NotReady, "there is no terminal to confirm the rollback; nothing was run").hint(hint))

@@ -792,3 +792,17 @@ fn a_playbook_alone_is_planned_by_validate_as_a_site_would() {
     cluster.playbook(&one_node(&[&step("First", "")]));
     assert_eq!(json(&[], 0), serde_json::json!({ "valid": true, "problems": [] }));
 }
+
+#[test]
+fn a_rollback_that_the_answers_file_declines_names_that_file() {
+    let steps = ["name = \"One\"\nrun.sh = 'true'\nundo.sh = 'true'", "name = \"Two\"\ncheck.sh = 'false'"];
+    let cluster = TestCluster::new(&crate::support::one_node(&steps));
+    cluster.write_one_node_site();
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
+    cluster.hawiz(&["rollback"]).exits_with(4).prints("`--yes` accepts it");
+    let rollback = ["rollback", "--yes", "--answers", "answers.toml"];
+    cluster.write_file("answers.toml", "[gates]\nrollback = \"no\"\n");
+    cluster.hawiz(&rollback).exits_with(4).prints("the answers file does not accept it");
+    cluster.write_file("answers.toml", "[gates]\nrollback = \"yes\"\n");
+    cluster.hawiz(&rollback).exits_with(9);
+}
