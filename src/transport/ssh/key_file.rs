@@ -276,7 +276,9 @@ mod tests {
         fn made(&self, name: &str, args: &[&str]) -> Option<PathBuf> {
             let path = self.0.join(name);
             let mut keygen = std::process::Command::new("ssh-keygen");
-            let made = keygen.args(["-q", "-f"]).arg(&path).args(args).stdin(std::process::Stdio::null()).output();
+            // One round of key derivation is enough for a test.
+            let made =
+                keygen.args(["-q", "-a", "1", "-f"]).arg(&path).args(args).stdin(std::process::Stdio::null()).output();
             if !made.is_ok_and(|o| o.status.success()) {
                 println!("skipped: no `ssh-keygen {}` here", args.join(" "));
                 return None;
