@@ -7,6 +7,7 @@
 
 use super::gate::GateState;
 use super::look::final_codes;
+use super::together::group;
 use super::{Engine, LookRequest};
 use crate::node_client::NextLook;
 use crate::plan::{Check, Location, Look, LookPurpose, Stage, Step, StepKind};
@@ -71,8 +72,9 @@ impl<'a> Engine<'a> {
     /// take the looks of its proof while the target checks the result.
     pub(super) fn look_ahead_on_peers(&mut self, step: &Step, node: &str) {
         let plan = self.plan;
-        let mut rest = plan.stages[self.position.stage].steps.iter().skip_while(|s| s.instance != step.instance);
-        if !rest.nth(1).is_some_and(|next| next.exclusive) || plan.target.as_deref() != Some(node) {
+        let steps = &plan.stages[self.position.stage].steps;
+        let Some(at) = steps.iter().position(|s| s.instance == step.instance) else { return };
+        if !group(&steps[at + 1..]).any(|next| next.exclusive) || plan.target.as_deref() != Some(node) {
             return;
         }
         for peer in plan.proof.iter().map(|proof| proof.node.as_str()) {

@@ -68,7 +68,7 @@ impl Together {
 const MAX_ON_NODE: usize = 5;
 
 /// The first of these steps and those that may start at the same time.
-fn group(steps: &[Step]) -> impl Iterator<Item = &Step> {
+pub(super) fn group(steps: &[Step]) -> impl Iterator<Item = &Step> {
     steps.iter().enumerate().take_while(|(at, step)| *at == 0 || step.with_previous).map(|(_, step)| step)
 }
 

@@ -21,7 +21,8 @@ impl NodeSession {
     /// Announces that so many more sessions are needed soon. Returns those to open, each with the channel for its result.
     pub fn open_others(&mut self, count: usize) -> Vec<(Connector, Sender<(ConnectResult, Duration)>)> {
         self.make_others(count);
-        self.others.iter_mut().filter_map(NodeSession::start_connecting).collect()
+        let pending = self.others.iter_mut().filter_map(NodeSession::start_connecting);
+        pending.map(|(connector, result)| (Connector { for_step: true, ..connector }, result)).collect()
     }
 
     /// Starts steps of this node at the same time. The first one uses this session. If the node allows no further session, a step

@@ -27,6 +27,8 @@ pub struct Connector {
     pub connections: Arc<Connections>,
     /// Whether claims on a tmpfs are accepted.
     pub tmpfs: bool,
+    /// The session is opened ahead of time for a step, and gets the functions for it at once.
+    pub for_step: bool,
 }
 
 /// Returns the address in a line of `ip -o addr show`: `2: eth0    inet 10.0.0.5/24 brd …`.
@@ -84,6 +86,9 @@ impl Connector {
         let connected = self.connections.ssh_info(node).map(|info| info.address);
         link.reached
             .extend(connected.filter(|address| !link.reached.contains(address)).into_iter().collect::<Vec<_>>());
+        if self.for_step {
+            link.load_all_functions(REQUEST_TIMEOUT)?;
+        }
         Ok((link, greeting))
     }
     /// Returns whether `SSH_CONNECTION` on the node is the one of the operator's own login. A

@@ -49,7 +49,7 @@ hz_feed() { # seq tag text stdin
 # before it was true, and so are all that follow. It is repeated for the given time, until it ends
 # with one of the codes; the first of them means true. Each try is an answer, and says whether
 # another one follows. A try costs no round trip and no record, so the pauses are shorter than those
-# of the engine: from 10 ms to a 32nd of the wait, and at least a quarter of the last try.
+# of the engine: from 5 ms to a 64th of the wait, and at least an eighth of the last try.
 hz_ahead() { # seq 0|1 codes centiseconds tag text
   if [ "$2" = 1 ] && [ "$hz_c" != 0 ]; then hz_skip=1; fi
   [ -z "$hz_skip" ] || return 0
@@ -61,9 +61,9 @@ hz_ahead() { # seq 0|1 codes centiseconds tag text
     hz_last=$hz_now
     [ "$hz_until" != 0 ] && [ -z "$hz_gone" ] && hz_clock && [ "$hz_now" -lt "$hz_until" ] || break
     hz_answer "$1" ' again'
-    hz_x=$(((hz_now - hz_first) / 32)) hz_y=$(((hz_now - hz_last) / 4))
+    hz_x=$(((hz_now - hz_first) * 10 / 64)) hz_y=$(((hz_now - hz_last) * 10 / 8))
     hz_x=$((hz_x > hz_y ? hz_x : hz_y))
-    hz_x=$((hz_x > 1 ? hz_x + 100 : 101))
+    hz_x=$((hz_x > 5 ? hz_x + 1000 : 1005))
     sleep "0.${hz_x#1}" 2>/dev/null || hz_until=0
     hz_clock
   done

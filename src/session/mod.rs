@@ -103,7 +103,8 @@ impl Fleet {
         // boot, and the boot id is checked anyway.
         let tmpfs = std::env::var_os("HAWIZ_TMPFS_STATE").is_some_and(|v| v == "1");
         let connections = Arc::new(Connections::new(&base));
-        let session = |node| NodeSession::new(Connector { node, connections: Arc::clone(&connections), tmpfs });
+        let session =
+            |node| NodeSession::new(Connector { node, connections: Arc::clone(&connections), tmpfs, for_step: false });
         let sessions = nodes.into_iter().map(session).collect();
         let prompter: NoLoginPrompter = |_| LoginReply::Nobody;
         Fleet { sessions, connections, prompter, refuses_logins: false, records: None, watchers: Vec::new() }

@@ -261,6 +261,12 @@ impl Link {
         self.unsent.extend(message);
         self.last_heard = now();
     }
+    /// Sends the shell functions now, so that the first step does not wait for them.
+    pub fn load_all_functions(&mut self, deadline: Duration) -> Result<(), LinkLost> {
+        self.required = FunctionSet::Steps;
+        self.call("hz_ours", &[]);
+        self.answer(deadline).map(drop)
+    }
     /// Writes and reads what is possible and waits until then at most. Returns `false` if no output
     /// arrived in time.
     pub fn pump(&mut self, until: Duration) -> Result<bool, LinkLost> {
