@@ -26,6 +26,7 @@ else
 fi
 case ${ADDRESS-last} in
 first) take="arping -q -D -c 3 -I eth0 $vip; $address; $services" ;;
+with-web) take="${services%; wait_for web running}; $address; wait_for web running" ;;
 *) take="$services; $address" ;;
 esac
 "${ssh[@]}" "${at[$to]}" "$wait_for; $take"

@@ -25,13 +25,17 @@ RTT = 0.020
 SMALL = 80
 TOOLS = {
     "lower bound": "the services' own commands",
+    "lower bound with-web": "the same, the address while the web server starts",
     "script.sh": "shell script, one SSH connection",
     "hawiz": "hawiz",
+    "hawiz last": "hawiz, the address after the web server",
     "hawiz wait": "hawiz, start commands that wait",
     "hawiz together": "hawiz, both services at the same time",
     "lower bound together": "the services' own commands, both at the same time",
     "ansible": "Ansible",
 }
+# These vary the order of the steps, and are compared only in a planned failover.
+VARIANTS = (" with-web", " last", " together")
 
 
 def together(tool: str) -> str:
@@ -57,12 +61,18 @@ class Service:
                 return host
         sys.exit("the service runs nowhere")
 
+    def address(self, tool: str) -> str:
+        """Returns when the tool takes the address."""
+        if self.address_first:
+            return "first"
+        return "with-web" if tool in ("hawiz", "hawiz wait", "lower bound with-web") else "last"
+
     def command(self, tool: str, source: str, target: str) -> list[str]:
         hosts = [str(self.folder), self.way, source, target]
         if not tool.startswith("hawiz"):
-            script = {"lower bound": "lower-bound.sh", "ansible": "ansible.sh"}.get(tool.removesuffix(" together"), tool)
+            script = {"lower": "lower-bound.sh", "ansible": "ansible.sh"}.get(tool.split()[0], tool)
             return ["ip", "netns", "exec", "hzbench-op", str(HERE / script), *hosts, *(["unplanned"] if self.unplanned else [])]
-        options = ["--from", source, "--to", target, "--yes", "--set", f"address={'first' if self.address_first else 'last'}"]
+        options = ["--from", source, "--to", target, "--yes", "--set", f"address={self.address(tool)}"]
         options += ["--set", f"start={'wait' if tool.endswith('wait') else 'return'}"]
         options += ["--set", f"together={together(tool)}"]
         if self.unplanned:
@@ -106,7 +116,7 @@ class Service:
         target = "b" if source == "a" else "a"
         if self.unplanned:
             self.hosts("power", source, "off")
-        environment = os.environ | {"ADDRESS": "first" if self.address_first else "last", "TOGETHER": together(tool)}
+        environment = os.environ | {"ADDRESS": self.address(tool), "TOGETHER": together(tool)}
         began = time.time()
         ran = subprocess.run(
             self.command(tool, source, target), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, env=environment, check=False
@@ -134,7 +144,7 @@ def main() -> None:
     if service.unplanned or "HAWIZ_PEERS" not in os.environ:
         tools = [tool for tool in tools if tool != "ansible"]
     if kind != "planned":
-        tools = [tool for tool in tools if together(tool) == "false"]
+        tools = [tool for tool in tools if not tool.endswith(VARIANTS)]
     times: dict[str, list[tuple[float, float, int]]] = {tool: [] for tool in tools}
     with service.client():
         source = service.active()

@@ -187,7 +187,8 @@ fn loses_power(repmgr: &Other) -> (Duration, Duration) {
     let start = Instant::now();
     // repmgr cannot complete the crash recovery with Debian's configuration, which is outside the data directory.
     repmgr.on("db1", "/usr/lib/postgresql/15/bin/postgres --single -D /etc/postgresql/15/main template1 </dev/null");
-    repmgr.on("db1", &format!("{REPMGR} node rejoin -d \"host=db2 user=repmgr dbname=repmgr\" --force-rewind"));
+    let rejoin = format!("{REPMGR} node rejoin -d \"host=db2 user=repmgr dbname=repmgr\" --force-rewind");
+    repmgr.on("db1", &format!("{rejoin} || {{ tail -n 20 /var/log/postgresql/*.log; false; }}"));
     Database::Postgres.await_standby(&repmgr.lab, "db1");
     let back = start.elapsed();
     repmgr.on("db1", &format!("{REPMGR} standby switchover"));
