@@ -84,6 +84,8 @@ hz_held() { # somebody else has one of the files open; hz_o is where that was se
     hz_y=${hz_x#/proc/}
     [ "$hz_y" -gt "$hz_old" ] && [ "$hz_y" != "$hz_k" ] || continue
     for hz_o in "$hz_x"/fd/[0-9]; do
+      # Most descriptors are pipes and sockets, and this test costs a quarter of the next one.
+      [ -f "$hz_o" ] || continue
       if [ "$hz_o" -ef /proc/self/fd/3 ] || [ "$hz_o" -ef /proc/self/fd/4 ]; then return 0; fi
     done
   done
