@@ -182,6 +182,8 @@ fn loses_power(repmgr: &Other) -> (Duration, Duration) {
     repmgr.on("db2", &format!("{REPMGR} standby promote"));
     repmgr.writer.next(PATIENCE);
     let gap = repmgr.writer.gap(start);
+    // pg_rewind takes the timeline from the last checkpoint. hawiz writes one in its failover, and repmgr does not.
+    repmgr.on("db2", "psql -c checkpoint");
     repmgr.lab.power("db1", "on");
     repmgr.lab.on("db2", "rm /run/other-is-dead");
     let start = Instant::now();
