@@ -79,7 +79,11 @@ pub(super) fn run(common: &GlobalArgs, request: ResumeRequest) -> CommandResult 
     // A failover that became unplanned has another plan since then.
     let plan = run_selection::with_current_nodes(common, plan.in_force(state.unplanned.is_some()))?;
     let recorded = RecordedRun { id: run, plan: &plan, records: &records, state: &state };
-    let undo = check_resumable(state_dir, direction, &recorded, sets)?;
+    let undo = check_resumable(state_dir, direction, &recorded, sets).map_err(|mut refusal| {
+        // The operator probably meant the newest run.
+        refusal.message.extend(selection_note.iter().map(|note| format!("; {note}")));
+        refusal
+    })?;
     let site_folder = site_folder(&plan);
     let folders = Folders { site: &site_folder, state: state_dir };
     let interactive = is_interactive();

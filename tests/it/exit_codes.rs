@@ -806,3 +806,15 @@ fn a_rollback_that_the_answers_file_declines_names_that_file() {
     cluster.write_file("answers.toml", "[gates]\nrollback = \"yes\"\n");
     cluster.hawiz(&rollback).exits_with(9);
 }
+
+#[test]
+fn a_refusal_to_resume_an_older_run_says_that_the_newest_is_finished() {
+    let steps =
+        ["name = \"One\"\nrun.sh = 'true'\nundo.sh = 'true'", "name = \"Two\"\ncheck.sh = '[ -e \"$w/ready\" ]'"];
+    let cluster = TestCluster::new(&crate::support::one_node(&steps));
+    cluster.write_one_node_site();
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
+    cluster.write_file("w/ready", "");
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
+    cluster.hawiz(&["resume", "--yes"]).exits_with(4).prints("this is not the newest run").prints("is finished");
+}
