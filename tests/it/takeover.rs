@@ -274,7 +274,11 @@ fn a_run_whose_lock_was_broken_is_shown_with_the_reason_until_it_is_resumed() {
     let broken = hawiz_on_second_host(&cluster, &["status"]).exits_with(0);
     let told = format!("run {run} was stopped on a and not resumed: unlocked by ");
     assert!(broken.out.contains(&told) && broken.out.contains(": its host burnt down\n"), "{}", broken.out);
+    cluster.hawiz(&["status"]).prints("is not finished");
     hawiz_on_second_host(&cluster, &["resume", "--from", "a", "--yes"]).exits_with(0);
+    // The journal of the first control host does not have the end of the run.
+    let first = cluster.hawiz(&["status"]).exits_with(0);
+    assert!(!first.out.contains("is not finished"), "{}", first.out);
     let ended = hawiz_on_second_host(&cluster, &["status"]).exits_with(0);
     assert!(!ended.out.contains("not resumed") && !ended.out.contains("held"), "{}", ended.out);
 }

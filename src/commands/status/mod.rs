@@ -17,7 +17,7 @@ use crate::cli::{GlobalArgs, OutputArg, StatusArgs};
 use crate::console::{color_mode, print, print_bytes, verbosity};
 use crate::engine::inspect::Inspection;
 use crate::escape::{self, escape_line};
-use crate::journal::{self, Journal, RunSummary, System};
+use crate::journal::{self, Journal, Replica, RunSummary, System};
 use crate::load::{self, language};
 use crate::node_client::{self, NodeClient};
 use crate::plan::{Location, LookAnswer, LookPurpose, Plan, Step};
@@ -28,7 +28,7 @@ use crate::records::run_state::RunState;
 use crate::records::system_record::{Debt, SystemRecord};
 use crate::runner::readiness::{observations, reachable_nodes, read_only_fleet};
 use crate::runner::reading::Reading;
-use crate::session::Lock;
+use crate::session::{FetchedReplica, Lock};
 use crate::shell::quote_text;
 use crate::suggestion::SuggestedCommand;
 use crate::ui::Style;
@@ -150,13 +150,23 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
     }
     // A run may have begun or ended while the nodes answered.
     let unfinished = if all_finished && locks.is_empty() { Ok(None) } else { find_unfinished() };
-    let (unfinished, unread) = unfinished.map_or_else(|e| (None, Some(e.message)), |run| (run, None));
+    let (mut unfinished, unread) = unfinished.map_or_else(|e| (None, Some(e.message)), |run| (run, None));
     let unreadable = unread.is_some() || !findings.is_empty();
     findings.append(&mut stopped);
     findings.extend(unread.map(|why| format!("cannot tell whether a run of this host is unfinished: {why}")));
     let run = state_dir.zip(unfinished.as_ref());
     let run_holder = run.and_then(|(dir, run)| Journal::holder(dir, &run.id).ok().flatten());
-    let journal = run.and_then(|(dir, run)| Journal::load(dir, &run.id).ok());
+    let mut journal = run.and_then(|(dir, run)| Journal::load(dir, &run.id).ok());
+    if let (Some(run), Some((_, records)), None) = (&unfinished, &journal, &run_holder)
+        && locks.is_empty()
+        && is_finished_elsewhere(
+            &run.id,
+            records,
+            fleet.fetch_replicas(&nodes, &run.id).into_iter().flatten().flatten(),
+        )
+    {
+        (unfinished, journal) = (None, None);
+    }
     let is_partly_active = has_incomplete_primary(&inspection, plan)
         || journal.as_ref().is_some_and(|(plan, records)| partly_active_node(&inspection, plan, records).is_some());
     let gave_up_at = journal.as_ref().and_then(|(plan, records)| gave_up_at(plan, records));
@@ -237,6 +247,14 @@ pub(super) fn newest_system_record(plan: &Plan, nodes: &[String], fleet: &mut dy
 
 fn is_active(status: &PeerStatus) -> bool {
     matches!(status, PeerStatus::Active(_))
+}
+
+/// Whether another control host has taken this run over and finished it. Only the replicas on the nodes have these records.
+fn is_finished_elsewhere(run: &str, own: &[Record], replicas: impl Iterator<Item = FetchedReplica>) -> bool {
+    let hosts = |records: &[Record]| journal::control_hosts(records).len();
+    let replicas = replicas.filter_map(|replica| Replica::read(run, &replica.plan, &replica.journals).ok());
+    let newest = replicas.map(|replica| replica.records).max_by_key(|records| (hosts(records), records.len()));
+    newest.is_some_and(|records| hosts(&records) > hosts(own) && !RunState::from_records(&records).resumable())
 }
 
 /// Whether the active node of a replicated system lacks a part of its role: one of its checks for
