@@ -13,8 +13,8 @@
 //! ```
 //!
 //! xCAT's first failover script wrote the same format (`2018-06-24 22:13:10,559 - DEBUG - … [Passed]`), so its tools can read
-//! these logs. INFO has events and results, WARNING points that need attention, ERROR failures. Each text begins with the kind of
-//! event, then names node and step. DEBUG has single answers of checks and the output of commands, and is printed with `-v` only.
+//! these logs. INFO has events, output and results, WARNING points that need attention, ERROR failures. Each text begins with the kind of
+//! event, then names node and step. DEBUG has single answers of checks, and is printed with `-v` only.
 
 use super::notes::{self, Notes};
 use super::service::service_time_text;
@@ -30,7 +30,7 @@ use chrono::{DateTime, Local, NaiveDateTime, Utc};
 pub struct PlainView {
     out: QuietWriter,
     local: fn(DateTime<Utc>) -> NaiveDateTime,
-    /// `-v` adds DEBUG, `-q` omits checks that passed.
+    /// `-v` adds DEBUG, `-q` omits checks that passed and the output of commands.
     verbose: i8,
     notes: Notes,
 }
@@ -61,7 +61,8 @@ impl View for PlainView {
         if let Event::RunFinished { .. } = &record.event {
             self.notes.all().iter().for_each(|(title, note)| text.push_str(&format!("; {title}: {}", note.trim())));
         }
-        let is_routine = level == LogLevel::Info && is_passed_check(&record.event);
+        let is_routine =
+            level == LogLevel::Info && (is_passed_check(&record.event) || matches!(record.event, Event::Output { .. }));
         if level == LogLevel::Debug && self.verbose <= 0 || is_routine && self.verbose < 0 {
             return;
         }
@@ -170,7 +171,7 @@ pub fn describe_event(event: &Event) -> (LogLevel, String, Option<&'static str>)
         }
         Event::Output { step, node, stderr, text } => {
             let stream = if *stderr { "err" } else { "out" };
-            (Debug, format!("{stream} {node} ({step}): {}", text.trim_end_matches('\n')), None)
+            (Info, format!("{stream} {node} ({step}): {}", text.trim_end_matches('\n')), None)
         }
         Event::LinkLost { step, node, why } if UNRECORDED.contains(&why.as_str()) => {
             (Warning, format!("{why}; checking on {node} how {step} ended"), None)

@@ -818,3 +818,15 @@ fn a_refusal_to_resume_an_older_run_says_that_the_newest_is_finished() {
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
     cluster.hawiz(&["resume", "--yes"]).exits_with(4).prints("this is not the newest run").prints("is finished");
 }
+
+#[test]
+fn the_log_of_an_unattended_run_has_the_output_of_its_commands() {
+    let cluster = TestCluster::new(&crate::support::one_node(&[
+        "name = \"One\"\nrun.sh = 'echo $((6 * 7)) rows'\nundo.sh = 'true'",
+    ]));
+    cluster.write_one_node_site();
+    let log = cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0).prints("42 rows");
+    assert!(!log.out.contains("DEBUG"), "{}", log.out);
+    let quiet = cluster.hawiz(&["activate", "--on", "a", "--yes", "-q"]).exits_with(0);
+    assert!(!quiet.out.contains("42 rows"), "{}", quiet.out);
+}
