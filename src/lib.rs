@@ -14,7 +14,7 @@
 //! ```
 //!
 //! A playbook becomes a [`plan::Plan`]: plain data in which every command is already shell text.
-//! The [`engine`] follows the plan, asks questions through [`prompt::Prompter`], runs commands
+//! The [`engine`] follows the plan, asks questions through [`question::Prompter`], runs commands
 //! through [`node_client::NodeClient`] and reports [`records::event::Event`]s. The journal stores an
 //! event before any view draws it. A resumed run rebuilds its state from the stored events.
 //!
@@ -34,6 +34,9 @@
 //!
 //! # Modules
 //!
+//! The engine is the crate `hawiz-engine` in `src/engine`, so that its tests build in seconds. The modules that it imports are
+//! the crate `hawiz-base` in `src/base`: they are the last rows, from `node_client` on.
+//!
 //! | module | task |
 //! |---|---|
 //! | [`commands`] | the subcommands, one file each; start here to find what `hawiz NAME` does |
@@ -51,12 +54,13 @@
 //! | [`transport`] | a byte stream to a node's shell: local, through a program, or SSH |
 //! | [`site`] | the site file and the answers file |
 //! | [`secrets`] | gets secrets from the environment, a command or the operator |
-//! | [`node_client`] | the interface between engine and nodes |
 //! | [`playbook`] | the playbook as written, with the place of each value |
+//! | [`trust`] | refuses files that other users could have written |
+//! | [`node_client`] | the interface between engine and nodes |
+//! | [`question`] | the interface between engine and operator |
 //! | [`records`] | events, and the states computed from them |
 //! | [`catalog`] | the ready-made checks and changes, with their shell functions |
 //! | [`plan`] | the plan: plain data |
-//! | [`trust`] | refuses files that other users could have written |
 //! | [`suggestion`] | the commands that messages suggest |
 //! | [`problem`] | errors with place and hint; exit codes |
 //! | [`mask`] | removes secrets from all output |
@@ -66,34 +70,26 @@
 //! | [`signal`] | signals as requests to stop |
 //! | [`shell`] | shell text: quoting, commands, scanning |
 
-pub mod catalog;
 pub mod cli;
 pub mod commands;
 mod console;
-pub mod digest;
-pub mod engine;
-pub mod escape;
 pub mod journal;
 pub mod load;
-pub mod mask;
-pub mod node_client;
-pub mod plan;
 pub mod planner;
 pub mod playbook;
-pub mod problem;
 pub mod prompt;
 #[cfg(test)]
 pub mod random;
-pub mod records;
 pub mod runner;
 pub mod secrets;
 pub mod session;
-pub mod shell;
-pub mod signal;
 pub mod site;
-pub mod spelling;
-pub mod suggestion;
 pub mod translate;
 pub mod transport;
 pub mod trust;
 pub mod ui;
+
+pub use hawiz_base::{
+    catalog, digest, escape, mask, node_client, plan, problem, question, records, shell, signal, spelling, suggestion,
+};
+pub use hawiz_engine as engine;

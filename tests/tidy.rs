@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level modules, lowest first, each with the modules that it may import. A module may only
 /// import modules above it in this list, so there are no circular imports.
-const IMPORTS: [(&str, &str); 29] = [
+const IMPORTS: [(&str, &str); 30] = [
     ("shell", ""),
     ("signal", ""),
     ("spelling", ""),
@@ -22,18 +22,19 @@ const IMPORTS: [(&str, &str); 29] = [
     ("plan", "shell"),
     ("catalog", "shell spelling"),
     ("records", "digest plan shell suggestion"),
+    ("question", "plan records shell"),
     ("playbook", "catalog plan problem shell spelling"),
     ("node_client", "plan records shell"),
     ("secrets", "mask plan problem"),
-    ("site", "mask plan playbook problem shell spelling"),
+    ("site", "mask plan playbook problem question shell spelling"),
     ("transport", "plan records shell"),
     ("planner", "catalog digest plan playbook problem shell site spelling"),
     ("translate", "plan planner playbook records shell"),
     ("journal", "digest plan planner problem records suggestion trust"),
     ("ui", "catalog escape plan records shell"),
     ("session", "escape journal node_client plan records shell transport"),
-    ("prompt", "escape plan playbook records shell signal site ui"),
-    ("engine", "catalog mask node_client plan problem prompt records shell signal site spelling suggestion"),
+    ("prompt", "escape plan playbook question records shell signal site ui"),
+    ("engine", "catalog mask node_client plan problem question records shell signal spelling suggestion"),
     ("console", "cli escape problem suggestion ui"),
     ("load", "cli console digest plan planner playbook problem prompt shell site spelling suggestion translate trust"),
     (
@@ -44,10 +45,13 @@ const IMPORTS: [(&str, &str); 29] = [
     (
         "commands",
         "catalog cli console digest engine escape journal load mask node_client plan planner \
-         playbook problem prompt records runner secrets session shell signal site spelling suggestion \
+         playbook problem prompt question records runner secrets session shell signal site spelling suggestion \
          transport trust ui",
     ),
 ];
+
+/// The tests of the engine. The rules for the program's code do not apply to them.
+const STORIES: &str = "src/engine/stories/";
 
 /// All files below `dir` with this extension, sorted.
 fn files(dir: &str, ext: &str) -> Vec<PathBuf> {
@@ -84,8 +88,9 @@ fn code(path: &Path) -> Vec<(usize, String)> {
 /// The top-level module of a source file; `None` for `main.rs`, `lib.rs` and test code.
 fn module_of(path: &Path) -> Option<String> {
     let name = relative(path);
-    let module = name.strip_prefix("src/")?.split('/').next()?.trim_end_matches(".rs").to_string();
-    let is_test = path.ends_with("tests.rs") || module == "random";
+    let inside = name.strip_prefix("src/base/").or(name.strip_prefix("src/"))?;
+    let module = inside.split('/').next()?.trim_end_matches(".rs").to_string();
+    let is_test = path.ends_with("tests.rs") || module == "random" || name.starts_with(STORIES);
     (!is_test && module != "lib" && module != "main").then_some(module)
 }
 
@@ -118,7 +123,9 @@ fn imports(path: &Path) -> Vec<(usize, String)> {
             found.push((*number, identifier(&name)));
         }
     }
-    found.retain(|(_, module)| !module.is_empty());
+    // In the engine's crate, `crate::` also names the engine's own parts.
+    let is_engine = relative(path).starts_with("src/engine/");
+    found.retain(|(_, module)| !module.is_empty() && (!is_engine || IMPORTS.iter().any(|(name, _)| name == module)));
     found
 }
 
@@ -132,7 +139,7 @@ fn offenders(places: &[&str], words: &[&str], except: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
     for path in files("src", "rs") {
         let name = relative(&path);
-        if !places.iter().any(|p| name.starts_with(p)) || except.iter().any(|e| name.starts_with(e)) {
+        if !places.iter().any(|p| name.starts_with(p)) || except.iter().chain(&[STORIES]).any(|e| name.starts_with(e)) {
             continue;
         }
         for (number, line) in code(&path) {
@@ -188,15 +195,16 @@ fn no_imports_are_circular() {
 }
 
 /// Parts that decide what is run. They get everything passed in, so tests can run them without a node.
-const CORE: [&str; 8] = [
-    "src/catalog",
+const CORE: [&str; 9] = [
+    "src/base/catalog",
     "src/engine",
-    "src/node_client.rs",
-    "src/plan",
-    "src/planner/scope.rs",
-    "src/records/event.rs",
-    "src/records/run_state.rs",
-    "src/shell/",
+    "src/base/node_client.rs",
+    "src/base/plan",
+    "src/base/question.rs",
+    "src/planner",
+    "src/base/records/event.rs",
+    "src/base/records/run_state.rs",
+    "src/base/shell/",
 ];
 
 #[test]
@@ -213,7 +221,7 @@ fn the_core_does_no_input_or_output() {
         "std::io",
     ];
     // It runs `sh -n`, which only parses.
-    assert_none(offenders(&CORE, &words, &["src/shell/syntax.rs"]), "the core does no input or output");
+    assert_none(offenders(&CORE, &words, &["src/base/shell/syntax.rs"]), "the core does no input or output");
 }
 
 #[test]
@@ -277,7 +285,7 @@ fn no_comment_has_an_example_that_would_not_run() {
 fn no_decision_depends_on_the_text_of_a_message() {
     // The TOML library and the shells of the nodes report causes as text only. The planner compares a
     // message with a question that it has written itself.
-    let except = ["src/playbook/operation.rs", "src/node_client.rs", "src/planner/failover.rs"];
+    let except = ["src/playbook/operation.rs", "src/base/node_client.rs", "src/planner/failover.rs"];
     let methods = ["contains(", "starts_with(", "ends_with(", "strip_prefix(", "strip_suffix(", "split_once("];
     let calls = ["why", "reason", "message"].iter().flat_map(|name| methods.map(|method| format!("{name}.{method}")));
     let calls: Vec<String> = calls.collect();

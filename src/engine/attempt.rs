@@ -6,7 +6,7 @@
 use super::{Engine, EngineResult};
 use crate::node_client::{ClaimStatus, PreparedCommand, Refusal, StartResult, StepProgress};
 use crate::plan::Step;
-use crate::prompt::{Answer, Choice, Question};
+use crate::question::{Answer, Choice, Question};
 use crate::records::claim::Claim;
 use crate::records::event::Event;
 use crate::signal::StopRequest;

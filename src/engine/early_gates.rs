@@ -12,7 +12,7 @@ use super::look::{LookRequest, LookResult, captured_values};
 use super::{Engine, EngineResult};
 use crate::catalog::COPIED;
 use crate::plan::{Check, Gate, Location, LookAnswer, LookPurpose, Plan, Stage, Step, StepKind};
-use crate::prompt::{Answer, Question};
+use crate::question::{Answer, Question};
 use crate::records::event::{Event, Outcome};
 use crate::records::run_state::EarlyAnswer;
 use crate::shell::Value;

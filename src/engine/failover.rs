@@ -8,7 +8,7 @@
 
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Gate, LookAnswer, LookPurpose, Stage, Step, StepKind};
-use crate::prompt::{Answer, Choice, Question};
+use crate::question::{Answer, Choice, Question};
 use crate::records::active_node;
 use crate::records::event::{Event, Outcome, PeerStatus};
 use crate::records::system_record::{settings, tested};

@@ -6,7 +6,7 @@
 use super::check::{CheckFailure, refusal_text};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{OnFailure, Step, StepKind};
-use crate::prompt::{Answer, Choice, Question};
+use crate::question::{Answer, Choice, Question};
 use crate::records::event::{Event, Outcome};
 use std::time::Duration;
 

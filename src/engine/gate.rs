@@ -10,7 +10,7 @@
 use super::early_gates::{GateResults, gate_question};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Gate, Stage, Step};
-use crate::prompt::{Answer, AnswerRecord};
+use crate::question::{Answer, AnswerRecord};
 use crate::records::event::{AnsweredBy, Event, Outcome};
 use crate::shell::Value;
 use std::time::Duration;

@@ -8,7 +8,6 @@
 
 mod first_questions;
 
-use crate::engine::{CheckFailure, GuardContext, LookRequest, LookResult, evidence, refusal_text, refusals};
 use crate::node_client::{LookCall, LookReply, NodeClient};
 use crate::plan::{
     Check, Location, Look, LookAnswer, LookPurpose, OnFailure, Plan, PreflightSet, Proof, Step, StepKind,
@@ -16,6 +15,7 @@ use crate::plan::{
 use crate::records::event::{LookTaken, PeerStatus};
 use crate::records::redundancy::{Member, Rank};
 use crate::shell::{ShellCommand, Value};
+use crate::{CheckFailure, GuardContext, LookRequest, LookResult, evidence, refusal_text, refusals};
 use first_questions::{KnownAnswers, node_state, prepare, questions};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -265,7 +265,7 @@ impl Inspector<'_> {
         let of_standby = results.split_off(proofs.len());
         let mut of_standby: BTreeMap<&String, _> = standby.iter().map(|p| &p.node).zip(of_standby).collect();
         for (proof, results) in proofs.iter().zip(results) {
-            let proven = match (crate::engine::combine_checks(results), self.out.unreachable.get(&proof.node)) {
+            let proven = match (crate::combine_checks(results), self.out.unreachable.get(&proof.node)) {
                 (active @ PeerStatus::Active(_), _) => active,
                 (_, Some(why)) => PeerStatus::CannotTell(format!("cannot be reached ({why})")),
                 (proven, None) => proven,
@@ -274,7 +274,7 @@ impl Inspector<'_> {
                 let printed = |(_, result): &(String, Option<LookResult>)| Some(evidence(&result.as_ref()?.reply));
                 let printed: Vec<String> = results.iter().filter_map(printed).filter(|text| !text.is_empty()).collect();
                 let rank = self.rank(&proof.node, &results);
-                let standby = crate::engine::combine_checks(results);
+                let standby = crate::combine_checks(results);
                 let member = Member::new(&proof.node, &proven, &standby, &printed.join("; "));
                 self.out.members.push(Member { rank, ..member });
             }
@@ -408,7 +408,7 @@ impl Inspector<'_> {
             Some(LookResult { answer: LookAnswer::CouldNotLook, reply, .. })
                 if !self.dirty && step.on_failure != OnFailure::Continue =>
             {
-                let why = reply.problem.clone().unwrap_or_else(|| crate::engine::evidence(&reply));
+                let why = reply.problem.clone().unwrap_or_else(|| crate::evidence(&reply));
                 self.out.refused.push(format!("{title} ({node}): could not look: {why}"));
             }
             _ => {}
@@ -482,7 +482,7 @@ impl Inspector<'_> {
             self.out.values.entry(role.clone()).or_insert_with(|| node.into());
         }
         let several = check.looks.len() > 1 && check.role.is_none();
-        let words = crate::engine::captured_values(step, &reply.out, several.then_some(node)).unwrap_or_default();
+        let words = crate::captured_values(step, &reply.out, several.then_some(node)).unwrap_or_default();
         self.out.values.extend(words.into_iter().filter(|(_, value)| !value.is_empty()));
     }
 }

@@ -111,7 +111,7 @@ fn code(reply: &LookReply) -> String {
 
 /// The line of a reply that an operator should read: the last line of standard error, where the
 /// catalogue writes its messages, otherwise the first line of standard output.
-pub(crate) fn evidence(reply: &LookReply) -> String {
+pub fn evidence(reply: &LookReply) -> String {
     let err = reply.err.to_display();
     let out = reply.out.to_display();
     let line = err.lines().rev().find(|l| !l.trim().is_empty()).or_else(|| out.lines().find(|l| !l.trim().is_empty()));

@@ -7,7 +7,7 @@ use super::look::undecided_reason;
 use super::outcome::{StepEnd, StepResult};
 use super::{Engine, Halt};
 use crate::plan::{Look, LookAnswer, LookPurpose, Manual, Step};
-use crate::prompt::{Answer, Question};
+use crate::question::{Answer, Question};
 use crate::records::event::{AnsweredBy, Event, Outcome};
 use std::time::Duration;
 

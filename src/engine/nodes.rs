@@ -19,7 +19,7 @@ const FAILURE_MAX_AGE: Duration = Duration::from_secs(2);
 const MAX_REPLICAS: usize = 5;
 
 /// The message for two names with one identity.
-pub(crate) fn same_machine_error(one: &str, other: &str) -> String {
+pub fn same_machine_error(one: &str, other: &str) -> String {
     format!(
         "{one} and {other} are one machine (same identity): two names, a floating address, a shared `state` directory or a clone"
     )

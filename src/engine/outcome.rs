@@ -10,7 +10,7 @@ use super::{Engine, EngineResult, Halt};
 use crate::catalog::NO_RETRY;
 use crate::node_client::ClaimStatus;
 use crate::plan::{Change, LookAnswer, LookPurpose, Step};
-use crate::prompt::{Answer, Choice, Question};
+use crate::question::{Answer, Choice, Question};
 use crate::records::event::{Event, Outcome};
 use crate::shell::Value;
 use std::time::Duration;

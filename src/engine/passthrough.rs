@@ -2,7 +2,7 @@
 //!
 //! Installers and consoles ask their own questions. The program's keyboard is the terminal, so no
 //! other data can use the connection. hawiz therefore writes the step's script to the node first
-//! and then starts it on the terminal ([`crate::prompt::Question::Terminal`]).
+//! and then starts it on the terminal ([`crate::question::Question::Terminal`]).
 //!
 //! Invariant: nothing is started without a claim, so a step starts at most once.
 //! Invariant: if hawiz did not see the end, a check or the operator decides.
@@ -13,7 +13,7 @@ use super::attempt::{Attempt, AttemptEnd};
 use super::{Engine, EngineResult};
 use crate::node_client::PreparedCommand;
 use crate::plan::{Change, Manual, Step, StepKind};
-use crate::prompt::{Answer, ProgramEnd, Question};
+use crate::question::{Answer, ProgramEnd, Question};
 use crate::records::claim::Claim;
 use crate::shell::Word;
 

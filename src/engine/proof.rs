@@ -13,7 +13,7 @@
 use super::look::{LookResult, evidence};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Fence, LookAnswer, LookPurpose, Procedure, Proof, StepKind};
-use crate::prompt::{Answer, Question};
+use crate::question::{Answer, Question};
 use crate::records::event::{Event, PeerStatus};
 use crate::suggestion::{Hint, SuggestedCommand};
 use std::time::Duration;

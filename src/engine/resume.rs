@@ -140,7 +140,7 @@ impl Engine<'_> {
 /// Instances whose effect a later step of this run has begun to reverse on the same node. The later
 /// step names the earlier one in `reverses`, runs its undo command, or has the opposite kind. For
 /// example, a service that was stopped and started again is not expected to be stopped.
-pub(crate) fn reversed_steps(plan: &Plan, state: &RunState) -> BTreeSet<String> {
+pub fn reversed_steps(plan: &Plan, state: &RunState) -> BTreeSet<String> {
     let node_of = |place: &Location| match place {
         Location::Node(n) => Some(n.clone()),
         Location::Here => Some("here".into()),

@@ -19,7 +19,7 @@ const HINT_AFTER: Duration = Duration::from_secs(3);
 const INTERVAL: Duration = Duration::from_millis(100);
 
 /// The wait for the first answers of nodes.
-pub(crate) struct FirstAnswers {
+pub struct FirstAnswers {
     nodes: Vec<String>,
     /// The silent nodes that are shown, and whether with a hint.
     shown: (Vec<String>, bool),

@@ -317,7 +317,7 @@ words!(OnFailure, "OnFailure" {
     "continue" => OnFailure::Continue,
 });
 
-words!(Prefer, "Prefer" {
+words!(Prefer {
     "highest" => Prefer::Highest,
     "lowest" => Prefer::Lowest,
 });
@@ -355,7 +355,7 @@ impl FromToml for Parallel {
     }
 }
 
-words!(TrueOn, "TrueOn" {
+words!(TrueOn {
     "all" => TrueOn::All,
     "one" => TrueOn::One,
     "none" => TrueOn::None,

@@ -68,9 +68,20 @@ macro_rules! table {
     (@required) => { false };
 }
 
-/// A text with a fixed set of values.
+/// A text with a fixed set of values. Without a title, the type derives its schema itself.
 macro_rules! words {
     ($name:ty, $title:literal { $($word:literal => $value:expr),* $(,)? }) => {
+        words!($name { $($word => $value),* });
+        impl schemars::JsonSchema for $name {
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                $title.into()
+            }
+            fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                schemars::json_schema!({ "type": "string", "enum": [$($word),*] })
+            }
+        }
+    };
+    ($name:ty { $($word:literal => $value:expr),* $(,)? }) => {
         impl $crate::playbook::reader::FromToml for $name {
             fn read(key: &str, value: $crate::playbook::reader::TomlValue<'_>, r: &mut $crate::playbook::reader::Reader) -> Option<Self> {
                 const WORDS: &[&str] = &[$($word),*];
@@ -85,14 +96,6 @@ macro_rules! words {
                         None
                     }
                 }
-            }
-        }
-        impl schemars::JsonSchema for $name {
-            fn schema_name() -> std::borrow::Cow<'static, str> {
-                $title.into()
-            }
-            fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-                schemars::json_schema!({ "type": "string", "enum": [$($word),*] })
             }
         }
     };

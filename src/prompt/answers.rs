@@ -7,8 +7,9 @@ use super::{Answer, AnswerRecord, Choice, Prompter, Question};
 use crate::escape::{escape_line, toml};
 use crate::plan::{Gate, Plan, Step, StepKind};
 use crate::playbook::Located;
+use crate::question::ROLLBACK_GATE;
 use crate::records::event::AnsweredBy;
-use crate::site::{AnswersFile, ROLLBACK_GATE};
+use crate::site::AnswersFile;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

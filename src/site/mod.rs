@@ -14,9 +14,6 @@ use crate::problem::Problem;
 use crate::shell::{ShellCommand, Value};
 use std::path::PathBuf;
 
-/// The id of a rollback's gate in an answers file.
-pub const ROLLBACK_GATE: &str = "rollback";
-
 #[derive(Clone, Debug)]
 pub struct Site {
     pub playbook: Option<Located<String>>,

@@ -2,13 +2,13 @@
 //!
 //! Invariant: a file with a mistake gives no result.
 
-use super::ROLLBACK_GATE;
 use super::raw::{RawAnswers, RawFence, RawNode, RawNotify, RawSite};
 use super::{AnswersFile, FenceDevice, Node, Notify, Receiver, Site};
 use crate::playbook::names::has_slashes;
 use crate::playbook::reader::{Field, FromToml, Reader, Text};
 use crate::playbook::{Located, names};
 use crate::problem::Problems;
+use crate::question::ROLLBACK_GATE;
 use crate::spelling;
 use std::net::IpAddr;
 use std::path::Path;

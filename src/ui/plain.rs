@@ -24,7 +24,6 @@ use crate::escape::escape_line as harmless;
 use crate::plan::{LookAnswer, LookPurpose};
 use crate::records::event::{Event, LookTaken, Outcome, PeerStatus, Record, UNRECORDED, Verdict};
 use crate::records::next_step::NextStep;
-use crate::records::system_record::SystemRecord;
 use chrono::{DateTime, Local, NaiveDateTime, Utc};
 
 pub struct PlainView {
@@ -221,7 +220,7 @@ pub fn describe_event(event: &Event) -> (LogLevel, String, Option<&'static str>)
         }
         Event::Registered { register, nodes, missed } => {
             let missed: String = missed.iter().map(|(node, why)| format!("; not on {node}: {why}")).collect();
-            (Info, format!("recorded on {}: {}{missed}", nodes.join(", "), registered(register)), None)
+            (Info, format!("recorded on {}: {}{missed}", nodes.join(", "), register.describe()), None)
         }
         Event::Noted { text } => (Warning, format!("note: {text}"), None),
         Event::Confirmed { text } => (Info, text.clone(), None),
@@ -276,17 +275,6 @@ pub fn proven(proven: &PeerStatus) -> String {
         PeerStatus::Alive(why) => format!("ANSWERS, although it counts as off: {why}"),
         PeerStatus::Fenced(by) => format!("inactive: its power was cut in this run ({by})"),
     }
-}
-
-/// The content of a system record.
-pub fn registered(register: &SystemRecord) -> String {
-    let active = register.active.as_ref().map_or("no node is active".to_string(), |n| format!("{n} is active"));
-    let owed = match register.debts.len() {
-        0 => "no clean-up is pending".to_string(),
-        1 => format!("pending clean-up: {}", register.debts[0].describe()),
-        n => format!("{n} clean-ups are pending"),
-    };
-    format!("{active}; {owed}")
 }
 
 /// The purpose of a check.

@@ -218,7 +218,7 @@ impl Transcript {
             Event::Registered { register, nodes, missed } => {
                 let mut out = Vec::new();
                 if self.style.verbose > 0 || !missed.is_empty() {
-                    let text = format!("recorded on {}: {}", nodes.join(", "), plain::registered(register));
+                    let text = format!("recorded on {}: {}", nodes.join(", "), register.describe());
                     out = self.plain_note(m.yes, &text);
                 }
                 for (node, why) in missed {

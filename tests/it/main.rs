@@ -50,7 +50,6 @@ mod saved; // files as editors save them
 mod scripts; // the scanner of shell texts
 mod secrets; // secrets stay secret
 mod session; // the shell on a node
-mod stories; // the engine, told step by step
 mod system_record; // who is active since when
 mod takeover; // a second control host continues a run
 mod translation; // other languages

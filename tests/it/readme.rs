@@ -473,7 +473,7 @@ fn the_catalogue_page_lists_the_operations_of_the_program() {
 /// Names of the events in the code, as JSON has them.
 #[test]
 fn every_event_and_command_is_in_the_docs() {
-    let source = read("src/records/event.rs");
+    let source = read("src/base/records/event.rs");
     let (_, events) = source.split_once("pub enum Event {\n").expect("the events");
     let (page, mut seen) = (read("docs/events.md"), 0);
     for line in events.lines().take_while(|line| *line != "}") {

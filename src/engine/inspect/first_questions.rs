@@ -7,10 +7,10 @@
 //! trips.
 
 use super::NodeState;
-use crate::engine::{LookRequest, combine_checks, unit_names};
 use crate::node_client::{LookCall, LookReply, NodeAnswers, NodeQuestions, PreparedCommand, Unreachable};
 use crate::plan::{Location, Look, LookPurpose, Plan, Proof, Step, StepKind};
 use crate::shell::Value;
+use crate::{LookRequest, combine_checks, unit_names};
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use super::gate::is_source_step;
 use super::undo_and_check;
-use crate::engine::Engine;
+use crate::Engine;
 use crate::plan::{Step, Undo};
 use crate::records::next_step::NextStep;
 use crate::shell::{BEFORE_VAR, Value};
@@ -32,7 +32,7 @@ impl Engine<'_> {
     }
 
     /// The undo commands that a stuck rollback leaves to the operator, with their nodes.
-    pub(in crate::engine) fn remaining_undo_commands(&self) -> Vec<NextStep> {
+    pub(crate) fn remaining_undo_commands(&self) -> Vec<NextStep> {
         let mut out = Vec::new();
         // From here on the commands make the source active again.
         let mut from = self.plan.source().filter(|_| self.plan.exclusive);

@@ -5,13 +5,13 @@
 //! ([`Plan::reactivation`]), so `--yes` answers it exactly if it answers the gate of an activation.
 //! Plans without one need the node's name typed. Answers files use the gate id `rollback`.
 
-use crate::engine::gate::MAX_ANSWER_AGE;
-use crate::engine::{Engine, EngineResult, Halt};
+use crate::gate::MAX_ANSWER_AGE;
 use crate::plan::{Gate, Plan, Procedure, Step, StepKind};
-use crate::prompt::{Answer, Question};
+use crate::question::ROLLBACK_GATE;
+use crate::question::{Answer, Question};
 use crate::records::event::Event;
 use crate::records::run_state::RunState;
-use crate::site::ROLLBACK_GATE;
+use crate::{Engine, EngineResult, Halt};
 
 /// Whether the undo of a step makes a node active or gives it an exclusive resource.
 pub(super) fn undo_activates(step: &Step) -> bool {
@@ -39,14 +39,14 @@ fn reactivated_node(plan: &Plan, state: &RunState, steps: &[&Step]) -> Option<St
 }
 
 /// The node that the rollback of this run makes active again, if any.
-pub(crate) fn activates_again(plan: &Plan, state: &RunState) -> Option<String> {
+pub fn activates_again(plan: &Plan, state: &RunState) -> Option<String> {
     let steps: Vec<&Step> =
         state.steps_to_undo().iter().filter_map(|i| plan.steps().find(|s| s.instance == **i)).collect();
     reactivated_node(plan, state, &steps)
 }
 
 /// The gate of this run's rollback.
-pub(crate) fn rollback_gate(plan: &Plan, state: &RunState) -> Gate {
+pub fn rollback_gate(plan: &Plan, state: &RunState) -> Gate {
     match activates_again(plan, state) {
         Some(node) => activation_gate(plan, &node),
         None => Gate::Ask,
@@ -82,7 +82,7 @@ impl Engine<'_> {
 
     /// Asks from the failure menu whether to undo. If the operator declines, the menu is shown
     /// again and nothing was undone.
-    pub(in crate::engine) fn agrees_to_undo(&mut self) -> EngineResult<bool> {
+    pub(crate) fn agrees_to_undo(&mut self) -> EngineResult<bool> {
         self.finish_open_steps()?;
         let all = self.steps_to_undo();
         let ineffective = self.steps_without_effect(&all)?;

@@ -14,12 +14,12 @@ mod remaining;
 mod undo;
 mod unfinished;
 
-use crate::engine::{Engine, EngineResult, Halt};
 use crate::plan::{ExitMeaning, Look, Step, StepKind, Undo};
 use crate::records::event::{Event, Outcome, PeerStatus};
 use crate::records::next_step::NextStep;
+use crate::{Engine, EngineResult, Halt};
 use gate::is_source_step;
-pub(crate) use gate::{activates_again, rollback_gate};
+pub use gate::{activates_again, rollback_gate};
 use remaining::{Remains, nothing_to_undo};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -39,7 +39,7 @@ fn undo_and_check(step: &Step) -> Option<(&Undo, Option<&Look>)> {
 impl<'a> Engine<'a> {
     /// Greets and locks only the nodes that a rollback needs. A node that this run never changed
     /// may be down.
-    pub(in crate::engine) fn prepare_rollback(&mut self) -> EngineResult {
+    pub(crate) fn prepare_rollback(&mut self) -> EngineResult {
         let mut nodes: Vec<String> = Vec::new();
         for instance in self.state.steps_to_undo() {
             let node = &self.state.steps[instance].node;
@@ -70,12 +70,12 @@ impl<'a> Engine<'a> {
     }
 
     /// The steps to undo, the last change first.
-    pub(in crate::engine) fn steps_to_undo(&self) -> Vec<&'a Step> {
+    pub(crate) fn steps_to_undo(&self) -> Vec<&'a Step> {
         let plan = self.plan;
         self.state.steps_to_undo().iter().filter_map(|i| plan.steps().find(|s| s.instance == **i)).collect()
     }
 
-    pub(in crate::engine) fn roll_back_steps(&mut self) -> EngineResult {
+    pub(crate) fn roll_back_steps(&mut self) -> EngineResult {
         let plan = self.plan;
         self.finish_open_steps()?;
         let all = self.steps_to_undo();

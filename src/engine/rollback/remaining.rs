@@ -9,12 +9,12 @@
 //! change.
 
 use super::undo_and_check;
-use crate::engine::attempt::Attempt;
-use crate::engine::look::LookResult;
-use crate::engine::{Engine, EngineResult};
+use crate::attempt::Attempt;
+use crate::look::LookResult;
 use crate::plan::{ExitMeaning, Look, LookAnswer, LookPurpose, Step, StepKind, Undo};
 use crate::records::event::{Outcome, PeerStatus};
 use crate::records::run_state::notes;
+use crate::{Engine, EngineResult};
 use std::time::Duration;
 
 /// How many missing lines are listed.
@@ -36,7 +36,7 @@ fn prints_full_state(step: &Step) -> bool {
 
 impl Engine<'_> {
     /// Whether the check says *no* with the same output as before the change.
-    pub(in crate::engine) fn as_before(&self, step: &Step, result: &LookResult) -> bool {
+    pub(crate) fn as_before(&self, step: &Step, result: &LookResult) -> bool {
         let before = self.state.steps.get(&step.instance).and_then(|s| s.state_before());
         // Old records of manual steps hold no output.
         result.answer == LookAnswer::No && before.is_none_or(|before| *before == result.output)
@@ -156,7 +156,7 @@ impl Engine<'_> {
     }
 
     /// The final report for a node on which all changes of this run were undone.
-    pub(in crate::engine) fn describe_rollback(&self, node: &str) -> String {
+    pub(crate) fn describe_rollback(&self, node: &str) -> String {
         // The proof at the end of a rollback sees more than a check of the playbook's own.
         let has_own_check = |s: &Step| {
             undo_and_check(s).and_then(|(_, done)| done).is_none_or(|done| done.reading == ExitMeaning::Script)

@@ -6,20 +6,20 @@
 use super::gate::{is_source_step, undo_activates};
 use super::remaining::{Remains, nothing_to_undo};
 use super::undo_and_check;
-use crate::engine::attempt::{Attempt, AttemptEnd};
-use crate::engine::change::MAX_RESTARTS;
-use crate::engine::look::LookResult;
-use crate::engine::{Engine, EngineResult, Halt};
+use crate::attempt::{Attempt, AttemptEnd};
+use crate::change::MAX_RESTARTS;
+use crate::look::LookResult;
 use crate::node_client::ClaimStatus;
 use crate::plan::{Look, LookAnswer, LookPurpose, Procedure, Step, Undo};
-use crate::prompt::{Answer, Question};
+use crate::question::{Answer, Question};
 use crate::records::event::{Event, Outcome, UNRECORDED};
 use crate::shell::{ShellCommand, Word};
+use crate::{Engine, EngineResult, Halt};
 use std::time::Duration;
 
 impl Engine<'_> {
     /// Undoes one step, if there is anything to undo.
-    pub(in crate::engine) fn undo_step(&mut self, step: &Step) -> EngineResult {
+    pub(crate) fn undo_step(&mut self, step: &Step) -> EngineResult {
         let Some((undo, _)) = undo_and_check(step) else { return Ok(()) };
         let s = self.state.steps.get(&step.instance);
         let node = s.map(|s| s.node.clone()).unwrap_or_default();

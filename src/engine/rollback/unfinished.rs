@@ -1,15 +1,15 @@
 //! Before a rollback: finds out how the steps ended whose end was not recorded.
 
 use super::undo_and_check;
+use crate::attempt::AttemptEnd;
 use crate::catalog::NO_RETRY;
-use crate::engine::attempt::AttemptEnd;
-use crate::engine::look::LookResult;
-use crate::engine::{Engine, EngineResult, Halt};
+use crate::look::LookResult;
 use crate::node_client::ClaimStatus;
 use crate::plan::{LookAnswer, LookPurpose, Step, StepKind};
 use crate::records::event::{Outcome, UNRECORDED};
 use crate::records::run_state::halfway;
 use crate::shell::Value;
+use crate::{Engine, EngineResult, Halt};
 
 impl Engine<'_> {
     /// Before anything is undone: ends what may still be running, and finds out what never began.

@@ -2,7 +2,7 @@
 //! the expected text.
 //!
 //! The reaction of hawiz to every fault can be read line by line. The expected text of each story
-//! is in `tests/stories/NAME.txt`; `HAWIZ_BLESS=1` writes it. Read the difference before you commit
+//! is in `expected/NAME.txt`; `HAWIZ_BLESS=1` writes it. Read the difference before you commit
 //! it.
 
 mod failover;
@@ -15,12 +15,13 @@ mod secrets;
 mod stop;
 mod story;
 mod undo;
+mod yes_flag;
 
+use crate::node_client::ClaimStatus;
+use crate::plan::{Gate, Location, LookAnswer, OnFailure, StepKind, TrueOn};
+use crate::problem::Exit;
+use crate::question::{Answer, Choice};
 use fake_cluster::*;
-use hawiz::node_client::ClaimStatus;
-use hawiz::plan::{Gate, Location, LookAnswer, OnFailure, StepKind, TrueOn};
-use hawiz::problem::Exit;
-use hawiz::prompt::{Answer, Choice};
 use story::*;
 
 /// A story is a function that tells one.
@@ -37,7 +38,7 @@ macro_rules! stories {
 }
 use stories;
 
-fn two_step_plan() -> hawiz::plan::Plan {
+fn two_step_plan() -> crate::plan::Plan {
     plan(vec![
         stage("look", Gate::Open, vec![check("ready", "a")]),
         stage("go", Gate::Ask, vec![change("x", "a"), change("y", "a")]),
@@ -187,7 +188,7 @@ stories! {
         s
     };
     what_the_catalogue_calls_final_is_not_retried: plain(vec![change("x", "a").tries(3).kind("service-start")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Fail(hawiz::catalog::NO_RETRY)]);
+        let mut s = s.acts("make x", &[CommandBehaviour::Fail(crate::catalog::NO_RETRY)]);
         s.runbook();
         s
     };
@@ -545,8 +546,8 @@ fn how_long_an_operator_thought_is_not_what_a_step_took() {
         .acts("make x", &[CommandBehaviour::Fail(1)]);
     s.takes.set(40);
     s.run_with_operator(&[retry()]);
-    let took = |r: &hawiz::records::event::Record| match r.event {
-        hawiz::records::event::Event::StepFinished { took_ms, .. } => Some(took_ms),
+    let took = |r: &crate::records::event::Record| match r.event {
+        crate::records::event::Event::StepFinished { took_ms, .. } => Some(took_ms),
         _ => None,
     };
     assert_eq!(s.records.borrow().iter().filter_map(took).collect::<Vec<_>>(), [0]);

@@ -3,10 +3,10 @@
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::node_client::ClaimStatus;
-use hawiz::plan::{Failover, Fence, Gate, Location, Plan, Proof, Stage, StepKind, Undo};
-use hawiz::prompt::{Answer, Choice};
-use hawiz::signal::StopRequest;
+use crate::node_client::ClaimStatus;
+use crate::plan::{Failover, Fence, Gate, Location, Plan, Proof, Stage, StepKind, Undo};
+use crate::question::{Answer, Choice};
+use crate::signal::StopRequest;
 
 fn of(node: &str, mut stage: Stage) -> Stage {
     stage.of = Some(node.into());
@@ -26,7 +26,7 @@ fn take_over() -> Stage {
 
 /// From `b` to `a`; `b`'s power can be cut.
 pub fn failover() -> Plan {
-    let here = |mut step: hawiz::plan::Step| {
+    let here = |mut step: crate::plan::Step| {
         step.place = Location::Here;
         if let StepKind::Check(c) = &mut step.what {
             c.looks[0].0 = Location::Here;

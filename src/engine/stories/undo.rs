@@ -3,12 +3,12 @@
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::node_client::ClaimStatus;
-use hawiz::plan::{Gate, Undo};
-use hawiz::problem::Exit;
-use hawiz::prompt::{Answer, Choice};
+use crate::node_client::ClaimStatus;
+use crate::plan::{Gate, Undo};
+use crate::problem::Exit;
+use crate::question::{Answer, Choice};
 
-fn three_step_plan() -> hawiz::plan::Plan {
+fn three_step_plan() -> crate::plan::Plan {
     plain(vec![change("x", "a"), change("y", "a"), change("z", "a")])
 }
 
@@ -185,7 +185,7 @@ stories! {
         s
     };
     an_interrupt_in_a_rollback_stops_after_the_undo: three_step_plan(), |s| {
-        let mut s = s.acts("make z", &[CommandBehaviour::Fail(1)]).on("a$ drop y", Trigger::Signal(hawiz::signal::StopRequest::AfterStep));
+        let mut s = s.acts("make z", &[CommandBehaviour::Fail(1)]).on("a$ drop y", Trigger::Signal(crate::signal::StopRequest::AfterStep));
         s.runbook();
         s.roll_back_runbook();
         s.runbook();
@@ -220,7 +220,7 @@ stories! {
         stage("go", Gate::Ask, vec![change("vip", "b").kind("ip-del"), change("z", "a")]),
     ])), |s| {
         s.plan.reactivation = Some(Gate::Type("a".into()));
-        s.plan.undone = Some(hawiz::plan::Proof { node: "a".into(), steps: vec![check("silent", "a")] });
+        s.plan.undone = Some(crate::plan::Proof { node: "a".into(), steps: vec![check("silent", "a")] });
         let mut s = s.acts("make z", &[CommandBehaviour::Fail(1)]);
         s.runbook();
         s.roll_back(&[Answer::Text("b".into())]);
@@ -331,10 +331,10 @@ stories! {
         s
     };
     after_an_interrupt_between_tries_the_node_is_not_asked_what_is_known: plain(vec![change("x", "a"), change("y", "a").tries(3)]), |s| {
-        let mut s = s.acts("make y", &[CommandBehaviour::Fail(1)]).on("attempt 1 of 3 failed", Trigger::Signal(hawiz::signal::StopRequest::AfterStep));
+        let mut s = s.acts("make y", &[CommandBehaviour::Fail(1)]).on("attempt 1 of 3 failed", Trigger::Signal(crate::signal::StopRequest::AfterStep));
         s.runbook();
         s.roll_back_runbook();
-        let asked = |r: &hawiz::records::event::Record| matches!(r.event, hawiz::records::event::Event::LinkLost { .. });
+        let asked = |r: &crate::records::event::Record| matches!(r.event, crate::records::event::Event::LinkLost { .. });
         assert!(!s.records.borrow().iter().any(asked));
         s
     };
@@ -372,7 +372,7 @@ stories! {
         s
     };
     what_a_failed_step_may_have_left_active_is_reported: exclusive(plain(vec![change("x", "a")])), |s| {
-        s.plan.undone = Some(hawiz::plan::Proof { node: "a".into(), steps: vec![check("silent", "a")] });
+        s.plan.undone = Some(crate::plan::Proof { node: "a".into(), steps: vec![check("silent", "a")] });
         let mut s = s.fact("silent").acts("make x", &[CommandBehaviour::Fail(1)]).on("[failed] x", Trigger::NoFact("silent"));
         s.runbook();
         assert_eq!(s.roll_back_runbook().expect("it ends").exit, Exit::Stopped);

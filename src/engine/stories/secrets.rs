@@ -3,9 +3,9 @@
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::plan::Gate;
-use hawiz::prompt::Answer;
-use hawiz::signal::StopRequest;
+use crate::plan::Gate;
+use crate::question::Answer;
+use crate::signal::StopRequest;
 
 stories! {
     a_secret_that_comes_in_pieces_is_neither_shown_nor_asked_about: plain(vec![change("x", "a")]), |s| {
@@ -39,7 +39,7 @@ stories! {
         s
     };
     what_was_there_before_has_its_secret_again_in_a_rollback: plain(vec![
-        change("x", "a").edit(|c| c.undo = hawiz::plan::Undo::Run(command("make back-to $before<before"))), change("y", "a"),
+        change("x", "a").edit(|c| c.undo = crate::plan::Undo::Run(command("make back-to $before<before"))), change("y", "a"),
     ]), |s| {
         let s = s.secret("pw", "oracle").looks("is x", &[(1, "oracle-1"), (1, "oracle-1"), (0, ""), (1, "")]);
         let mut s = s.acts("make y", &[CommandBehaviour::Fail(1)]);

@@ -4,14 +4,14 @@
 //! `HAWIZ_BLESS=1` writes the expectations anew; each is to be read before it is kept.
 
 use super::fake_cluster::*;
-use hawiz::engine::{Engine, EngineParts, EventSink, RunOptions, RunResult};
-use hawiz::plan::*;
-use hawiz::prompt::answers::PreparedAnswers;
-use hawiz::prompt::{Answer, AnswerRecord, Choice, Prompter, Question};
-use hawiz::records::event::{AnsweredBy, Event, Outcome, PeerStatus, Record};
-use hawiz::records::run_state::RunState;
-use hawiz::shell::{RuntimeVar, ShellCommand, Value, Word};
-use hawiz::signal::StopRequest;
+use super::yes_flag::YesFlag;
+use crate::plan::*;
+use crate::question::{Answer, AnswerRecord, Choice, Prompter, Question};
+use crate::records::event::{AnsweredBy, Event, Outcome, PeerStatus, Record};
+use crate::records::run_state::RunState;
+use crate::shell::{RuntimeVar, ShellCommand, Value, Word};
+use crate::signal::StopRequest;
+use crate::{Engine, EngineParts, EventSink, RunOptions, RunResult};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::AssertUnwindSafe;
@@ -414,12 +414,12 @@ fn compare(event: &Event) -> Option<String> {
         Event::UndoIntent { title, attempt, .. } => format!("  intent to undo {title} #{attempt}"),
         Event::UndoFinished { title, outcome, .. } => format!("  [{}] {title}{}", name(outcome), why(outcome)),
         Event::Owed { debts } => {
-            let debts: Vec<String> = debts.iter().map(hawiz::records::system_record::Debt::describe).collect();
+            let debts: Vec<String> = debts.iter().map(crate::records::system_record::Debt::describe).collect();
             format!("pending clean-up: {}", debts.join("; "))
         }
         Event::Registered { register, nodes, missed } => {
             let missed: String = missed.iter().map(|(n, why)| format!("; not on {n}: {why}")).collect();
-            let words = hawiz::ui::plain::registered(register);
+            let words = register.describe();
             format!("  written on {}: {words}{missed}", nodes.join(", "))
         }
         Event::Noted { text } => format!("  note: {text}"),
@@ -505,20 +505,20 @@ impl Story {
     }
     /// An invocation of a runbook with `--yes`.
     pub fn runbook(&mut self) -> Option<RunResult> {
-        self.run_once(&mut PreparedAnswers { answers: Default::default(), yes: true, person: None }, false)
+        self.run_once(&mut YesFlag { operator: None }, false)
     }
     /// An operator who has typed `--yes`.
     pub fn run_with_operator_and_yes(&mut self, answers: &[Answer]) -> Option<RunResult> {
         let (at, takes) = (self.at.clone(), Rc::clone(&self.takes));
         let mut person = ScriptedOperator { at, answers: answers.iter().cloned().collect(), takes };
-        self.run_once(&mut PreparedAnswers { answers: Default::default(), yes: true, person: Some(&mut person) }, false)
+        self.run_once(&mut YesFlag { operator: Some(&mut person) }, false)
     }
     pub fn roll_back(&mut self, answers: &[Answer]) -> Option<RunResult> {
         let (at, takes) = (self.at.clone(), Rc::clone(&self.takes));
         self.run_once(&mut ScriptedOperator { at, answers: answers.iter().cloned().collect(), takes }, true)
     }
     pub fn roll_back_runbook(&mut self) -> Option<RunResult> {
-        self.run_once(&mut PreparedAnswers { answers: Default::default(), yes: true, person: None }, true)
+        self.run_once(&mut YesFlag { operator: None }, true)
     }
     pub fn history(&self) -> RunState {
         RunState::from_records(self.records.borrow().iter())
@@ -600,8 +600,8 @@ impl Story {
         if !cluster.locks.is_empty() {
             text.push_str(&format!("locked: {}\n", cluster.locks.keys().cloned().collect::<Vec<_>>().join(", ")));
         }
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories").join(format!("{name}.txt"));
-        if crate::support::bless() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("stories/expected").join(format!("{name}.txt"));
+        if std::env::var_os("HAWIZ_BLESS").is_some() {
             std::fs::write(&path, &text).expect("the expectation can be written");
             return;
         }

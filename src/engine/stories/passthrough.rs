@@ -3,10 +3,10 @@
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::node_client::ClaimStatus;
-use hawiz::plan::{Connection, Plan, Step};
-use hawiz::prompt::{Answer, Choice, ProgramEnd};
-use hawiz::signal::StopRequest;
+use crate::node_client::ClaimStatus;
+use crate::plan::{Connection, Plan, Step};
+use crate::question::{Answer, Choice, ProgramEnd};
+use crate::signal::StopRequest;
 
 const LENT: &str = "? terminal";
 

@@ -3,11 +3,11 @@
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::node_client::ClaimStatus;
-use hawiz::plan::Gate;
-use hawiz::prompt::{Answer, Choice};
+use crate::node_client::ClaimStatus;
+use crate::plan::Gate;
+use crate::question::{Answer, Choice};
 
-fn three_step_plan() -> hawiz::plan::Plan {
+fn three_step_plan() -> crate::plan::Plan {
     plan(vec![
         stage("look", Gate::Open, vec![check("ready", "a")]),
         stage("one", Gate::Ask, vec![change("x", "a"), check("served", "a"), change("y", "a")]),
@@ -183,7 +183,7 @@ stories! {
         s
     };
     an_optional_step_that_failed_is_not_tried_again: plain(vec![
-        change("x", "a").on_failure(hawiz::plan::OnFailure::Continue), change("y", "a"),
+        change("x", "a").on_failure(crate::plan::OnFailure::Continue), change("y", "a"),
     ]), |s| {
         let mut s = s.acts("make x", &[CommandBehaviour::Fail(1), CommandBehaviour::Fail(1)]).on("[failed] x", Trigger::PowerCut);
         s.runbook();
@@ -193,7 +193,7 @@ stories! {
     a_skipped_stage_stays_skipped_once_the_run_went_past_it: {
         let mut p = three_step_plan();
         p.stages[1].when = Some(look("is wanted"));
-        p.stages[1].when_on = Some(hawiz::plan::Location::Node("a".into()));
+        p.stages[1].when_on = Some(crate::plan::Location::Node("a".into()));
         p
     }, |s| {
         let mut s = s.fact("ready").on("[done] z", Trigger::PowerCut);

@@ -6,12 +6,12 @@
 //! FACT`; a story scripts everything else by the text of the command. The changes on a node remain
 //! when the engine dies.
 
-use hawiz::engine::Clock;
-use hawiz::node_client::*;
-use hawiz::plan::LookAnswer;
-use hawiz::records::claim::Claim;
-use hawiz::shell::Value;
-use hawiz::signal::{Interrupts, StopRequest};
+use crate::Clock;
+use crate::node_client::*;
+use crate::plan::LookAnswer;
+use crate::records::claim::Claim;
+use crate::shell::Value;
+use crate::signal::{Interrupts, StopRequest};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;

@@ -131,6 +131,16 @@ pub fn tested<'a>(all: impl IntoIterator<Item = &'a SystemRecord>, node: &str, s
 }
 
 impl SystemRecord {
+    /// Describes the active node and the debts in one line.
+    pub fn describe(&self) -> String {
+        let active = self.active.as_ref().map_or("no node is active".to_string(), |n| format!("{n} is active"));
+        let owed = match self.debts.len() {
+            0 => "no clean-up is pending".to_string(),
+            1 => format!("pending clean-up: {}", self.debts[0].describe()),
+            n => format!("{n} clean-ups are pending"),
+        };
+        format!("{active}; {owed}")
+    }
     pub fn new(system: &str) -> SystemRecord {
         SystemRecord { system: system.into(), ..SystemRecord::default() }
     }

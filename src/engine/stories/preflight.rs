@@ -4,9 +4,9 @@ use super::failover::failover;
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::plan::{ExitMeaning, Gate, Guard, OnFailure, Plan, Undo};
-use hawiz::prompt::Answer;
-use hawiz::signal::StopRequest;
+use crate::plan::{ExitMeaning, Gate, Guard, OnFailure, Plan, Undo};
+use crate::question::Answer;
+use crate::signal::StopRequest;
 
 /// The change of this fact has a guard: `free FACT`.
 fn guarded(mut plan: Plan, facts: &[&str]) -> Plan {

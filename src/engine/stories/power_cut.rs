@@ -3,8 +3,8 @@
 
 use super::fake_cluster::*;
 use super::story::*;
-use hawiz::plan::{Gate, Plan};
-use hawiz::problem::Exit;
+use crate::plan::{Gate, Plan};
+use crate::problem::Exit;
 
 fn full() -> Plan {
     exclusive(plan(vec![

@@ -59,7 +59,7 @@ impl Drop for SecretForms {
 }
 
 /// Overwrites bytes before they are freed.
-pub(crate) fn wipe(bytes: &mut Vec<u8>) {
+pub fn wipe(bytes: &mut Vec<u8>) {
     bytes.fill(0);
     // Prevents the compiler from removing the write, because the bytes are not read any more.
     std::hint::black_box(&*bytes);

@@ -3,11 +3,11 @@
 use super::fake_cluster::*;
 use super::stories;
 use super::story::*;
-use hawiz::plan::Gate;
-use hawiz::prompt::{Answer, Choice};
-use hawiz::signal::StopRequest;
+use crate::plan::Gate;
+use crate::question::{Answer, Choice};
+use crate::signal::StopRequest;
 
-fn two_step_plan() -> hawiz::plan::Plan {
+fn two_step_plan() -> crate::plan::Plan {
     plain(vec![change("x", "a"), change("y", "a")])
 }
 

@@ -9,7 +9,7 @@
 //! Invariant: only commands of the plan are sent.
 //! Invariant: the verdict is computed from outcomes.
 //!
-//! There is no dry-run flag: a dry run prints the plan and calls [`crate::engine::inspect`].
+//! There is no dry-run flag: a dry run prints the plan and calls [`crate::inspect`].
 //!
 //! The modules, in the order of a run:
 //!
@@ -51,6 +51,8 @@ mod redact;
 mod resume;
 mod rollback;
 mod silence;
+#[cfg(test)]
+mod stories;
 mod system_record;
 mod temporary;
 mod together;
@@ -60,25 +62,27 @@ mod walk;
 
 pub(crate) use check::{CheckFailure, refusal_text};
 pub(crate) use guards::{GuardContext, refusals};
-pub(crate) use look::{LookRequest, LookResult, captured_values, evidence};
-pub(crate) use nodes::same_machine_error;
+pub use look::evidence;
+pub(crate) use look::{LookRequest, LookResult, captured_values};
+pub use nodes::same_machine_error;
 pub(crate) use proof::combine_checks;
-pub(crate) use resume::reversed_steps;
-pub(crate) use rollback::activates_again as undo_activates;
-pub(crate) use rollback::rollback_gate as undo_gate;
+pub use resume::reversed_steps;
+pub use rollback::activates_again as undo_activates;
+pub use rollback::rollback_gate as undo_gate;
 pub(crate) use units::resolved as unit_names;
-pub(crate) use waiting::FirstAnswers;
+pub use waiting::FirstAnswers;
 
 use crate::node_client::{Greeting, NodeClient};
 use crate::plan::{Location, LookAnswer, LookPurpose, Plan, Step};
 use crate::problem::Exit;
-use crate::prompt::{AnswerRecord, Prompter, Question};
+use crate::question::{AnswerRecord, Prompter, Question};
 use crate::records::event::{AnsweredBy, Event, Outcome, Verdict};
 use crate::records::next_step::NextStep;
 use crate::records::run_state::RunState;
 use crate::shell::Value;
 use crate::signal::{Interrupts, StopRequest};
 use crate::suggestion::Hint;
+use hawiz_base::{catalog, mask, node_client, plan, problem, question, records, shell, signal, spelling, suggestion};
 use progress::{Locks, Peers, Position, Timing};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
