@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """many.py DIR ROUNDS: one check and one change on fifty nodes, from cold start to exit, in turn with pyinfra.
 
-The nodes are fifty addresses of host a, each with its own state directory. A local route gives it these addresses, so that no node has
-a list of fifty.
+The nodes are fifty addresses of host a, each with its own sshd, process namespace and state directory. A local route gives it these
+addresses. So no node sees the addresses and processes of the others.
 """
 
 import os
@@ -10,11 +10,14 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 NETWORK = "10.64.0.0/24"
 ADDRESSES = [f"10.64.0.{number}" for number in range(1, 51)]
+PORT = 2222
 COMMAND = "test -d /"
 PLAYBOOK = f"""format = 1
 title = "Many nodes"
@@ -35,12 +38,12 @@ def prepare(folder: Path) -> dict[str, list[str | Path]]:
     known = folder / "known_hosts"
     key = " ".join((folder / "keys/host.pub").read_text().split()[:2])
     if ADDRESSES[0] not in known.read_text():
-        known.write_text(known.read_text() + "".join(f"{address} {key}\n" for address in ADDRESSES))
+        known.write_text(known.read_text() + "".join(f"[{address}]:{PORT} {key}\n" for address in ADDRESSES))
     (folder / "many-playbook.toml").write_text(PLAYBOOK)
-    nodes = (f'[nodes.n{i}]\naddress = "{address}"\nstate = "{folder}/a/state/{i}"\n' for i, address in enumerate(ADDRESSES))
+    nodes = (f'[nodes.n{i}]\naddress = "{address}"\nport = {PORT}\nstate = "{folder}/a/state/{i}"\n' for i, address in enumerate(ADDRESSES))
     (folder / "many.toml").write_text('playbook = "many-playbook.toml"\n' + "".join(nodes))
     login = {"ssh_user": "root", "ssh_key": f"{folder}/keys/id", "ssh_config_file": f"{folder}/ssh_config", "ssh_known_hosts_file": str(known)}
-    (folder / "inventory.py").write_text(f"hosts = ({ADDRESSES!r}, {login!r})\n")
+    (folder / "inventory.py").write_text(f"hosts = ({ADDRESSES!r}, {login | {'ssh_port': PORT}!r})\n")
     (folder / "deploy.py").write_text(f"from pyinfra.operations import server\nserver.shell(commands=[{COMMAND!r}])\n")
     hawiz: list[str | Path] = [HERE / "hawiz.sh", folder, folder / "many.toml", "run", "--yes"]
     pyinfra = Path(os.environ["HAWIZ_PEERS"]) / "bin/pyinfra"
@@ -49,6 +52,21 @@ def prepare(folder: Path) -> dict[str, list[str | Path]]:
         "hawiz, one check": [*hawiz, "check-all"],
         "hawiz, one change with locks and records": [*hawiz, "change-all"],
     }
+
+
+@contextmanager
+def servers(folder: Path) -> Iterator[None]:
+    """Runs the sshd of each node. They end when their standard input is closed."""
+    sshd = f"/usr/sbin/sshd -e -f {folder}/sshd_config -o ListenAddress=$0:{PORT} && echo ready && read -r _"
+    node: list[str | Path] = [HERE / "hosts", "in", folder, "a", "unshare", "--pid", "--fork", "--mount-proc", "bash", "-c", sshd]
+    started = [subprocess.Popen([*node, address], stdin=subprocess.PIPE, stdout=subprocess.PIPE) for address in ADDRESSES]
+    try:
+        if not all(server.stdout and server.stdout.readline() for server in started):
+            sys.exit("an sshd did not start")
+        yield
+    finally:
+        for server in started:
+            server.communicate()
 
 
 def seconds(command: list[str | Path]) -> float:
@@ -62,8 +80,10 @@ def seconds(command: list[str | Path]) -> float:
 
 
 def main() -> None:
-    tools = prepare(Path(sys.argv[1]).resolve())
-    rounds = [[seconds(command) for command in tools.values()] for _ in range(int(sys.argv[2]))]
+    folder = Path(sys.argv[1]).resolve()
+    tools = prepare(folder)
+    with servers(folder):
+        rounds = [[seconds(command) for command in tools.values()] for _ in range(int(sys.argv[2]))]
     peer = statistics.median(times[0] for times in rounds)
     print(f"| {len(ADDRESSES)} nodes | s | ÷ pyinfra |\n|---|---|---|")
     for tool, times in zip(tools, zip(*rounds)):

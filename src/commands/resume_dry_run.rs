@@ -145,7 +145,8 @@ fn undo_step(step: &Step, step_state: &StepState, state: &RunState) -> Result<St
     let node = &step_state.node;
     let place = if node == "here" { Location::Here } else { Location::Node(node.clone()) };
     let title = Word::literal(format!("Undo: {}", title(step, state)));
-    Ok(Step { what, place, title, when: None, capture: Vec::new(), reverses: Vec::new(), ..step.clone() })
+    let step = Step { chain: false, implied_by: None, ..step.clone() };
+    Ok(Step { what, place, title, when: None, capture: Vec::new(), reverses: Vec::new(), ..step })
 }
 
 /// Fills in `$before`, the output of the check before the change, which the run has recorded.

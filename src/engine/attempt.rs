@@ -107,6 +107,7 @@ impl Engine<'_> {
         result: StartResult,
         started_at: Duration,
     ) -> EngineResult<Attempt> {
+        self.share_record()?;
         let attempt = match result {
             StartResult::Running => {
                 self.silent.remove(node);

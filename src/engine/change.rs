@@ -212,6 +212,7 @@ impl Engine<'_> {
         if self.lock_and_ask()? {
             return Ok(AttemptResult::CheckAgain);
         }
+        let chain = if change.tty { Vec::new() } else { self.check_chain(step, node)? };
         if step.exclusive {
             self.before_exclusive_change(node)?;
         }
@@ -220,17 +221,11 @@ impl Engine<'_> {
             Ok(intent) => intent,
             Err(result) => return Ok(result),
         };
-        let attempt = match change.tty {
-            true => self.run_on_terminal(step, change, node, &claim, &command)?,
-            false => {
-                self.look_ahead_of_change(step, node);
-                self.execute(step, node, &claim, &command)?
-            }
-        };
-        if matches!(attempt.end, AttemptEnd::Exit(0)) {
-            self.look_ahead_on_peers(step, node);
+        if !change.tty {
+            return Ok(AttemptResult::Ran(self.execute_chain((step, change), node, (&claim, &command), chain)?));
         }
-        Ok(AttemptResult::Ran(attempt))
+        self.share_record()?;
+        Ok(AttemptResult::Ran(self.run_on_terminal(step, change, node, &claim, &command)?))
     }
 
     /// Records the intent of an attempt. Returns its claim and what is to be sent. The inner error:

@@ -41,7 +41,7 @@ pub(super) struct EarlyQuestions {
     /// The results of those that are not made again (`early = "only"`), until their turn.
     pub final_results: BTreeMap<String, NodeResults>,
     /// The values that these checks printed. The run captures them at their turn, when they may differ.
-    values: BTreeMap<String, Value>,
+    pub values: BTreeMap<String, Value>,
     /// The results behind the gate of the current stage.
     pub results: GateResults,
     /// What the fence devices said last: a note if the power is off already.

@@ -35,7 +35,12 @@ impl Engine<'_> {
         let unverified_text = || match unverified.as_slice() {
             [] => None,
             [one] => Some(format!("1 step not verified: {one}")),
-            many => Some(format!("{} steps not verified: {}", many.len(), many.join(", "))),
+            many => {
+                // A step on many nodes is named once.
+                let mut titles = many.to_vec();
+                titles.dedup();
+                Some(format!("{} steps not verified: {}", many.len(), titles.join(", ")))
+            }
         };
         let by_change =
             |after: Verdict, before: Verdict, exit: Exit| if changed { (after, Exit::Stopped) } else { (before, exit) };
@@ -240,7 +245,12 @@ fn steps_skipped(engine: &Engine<'_>) -> Vec<(String, String)> {
         Some(Outcome::Skipped(why) | Outcome::LeftOut(why)) => Some((format!("{} ({})", s.title, s.node), why.clone())),
         _ => None,
     };
-    engine.state.steps.values().filter_map(why).collect()
+    // Nothing is missing if another step has done the work.
+    let implied: Vec<&String> = engine.plan.steps().filter(|s| s.implied_by.is_some()).map(|s| &s.instance).collect();
+    let is_implied = |instance: &String, s: &StepState| {
+        implied.contains(&instance) && matches!(s.outcome, Some(Outcome::Skipped(_)))
+    };
+    engine.state.steps.iter().filter(|(instance, s)| !is_implied(instance, s)).filter_map(|(_, s)| why(s)).collect()
 }
 
 pub(super) fn outcome_label(outcome: &Outcome) -> &'static str {

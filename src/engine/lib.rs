@@ -21,11 +21,12 @@
 //! - `resume` checks finished steps again.
 //! - `gate` asks before a stage's changes, `early_gates` before the first change of a failover. `check`, `change` and
 //!   `manual` run the steps, with `attempt` and `passthrough`. `together` starts a change on several nodes at the
-//!   same time. `failure` has the failure menu.
+//!   same time, `chain` one right after the other. `implied` finds steps that are not needed. `failure` has the failure menu.
 //! - `rollback` undoes changes, `temporary` those that last only for the run. `final_checks` and `finish` end the run.
 //! - `look`, `look_ahead` and `redact` are used by all of them.
 
 mod attempt;
+mod chain;
 mod change;
 mod check;
 mod early_gates;
@@ -35,6 +36,7 @@ mod final_checks;
 mod finish;
 mod gate;
 mod guards;
+mod implied;
 pub mod inspect;
 mod liveness;
 mod look;
@@ -248,7 +250,13 @@ impl<'a> Engine<'a> {
     }
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
+    /// A step of the current stage and those after it.
+    fn steps_from(&self, step: &Step) -> &'a [Step] {
+        let steps = &self.plan.stages[self.position.stage].steps;
+        &steps[steps.iter().position(|s| s.instance == step.instance).unwrap_or(steps.len())..]
+    }
+
     /// The current node of a location, or `None` if a role is not known yet.
     fn resolve_location(&self, place: &Location) -> Option<String> {
         match place {
@@ -266,11 +274,15 @@ impl Engine<'_> {
             None => self.sink.record(for_journal).map_err(Halt::Journal)?,
         }
         match &event {
-            Event::StepIntent { .. } => {
+            Event::StepIntent { step, .. } => {
                 self.position.recent_checks.clear();
-                self.peers.checked_at = None;
+                self.position.succeeded.remove(step);
+                self.peers.forget_checks();
             }
-            Event::UndoIntent { .. } => self.peers.checked_at = None,
+            Event::StepFinished { step, outcome, .. } if *outcome != Outcome::Done => {
+                self.position.succeeded.remove(step);
+            }
+            Event::UndoIntent { .. } => self.peers.forget_checks(),
             Event::Looked(l)
                 if l.purpose == LookPurpose::Proof
                     && l.answer == LookAnswer::No
@@ -337,7 +349,7 @@ impl Engine<'_> {
 
     fn ask(&mut self, question: &Question) -> AnswerRecord {
         let reply = self.prompter.ask(question);
-        self.peers.checked_at = None;
+        self.peers.forget_checks();
         self.unanswered.clear();
         self.time.asking += reply.took;
         reply

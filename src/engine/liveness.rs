@@ -25,6 +25,9 @@ const MAX_WAIT: Duration = Duration::from_secs(10);
 /// after this time.
 const NEWS_WAIT: Duration = Duration::from_millis(10);
 
+/// How long the probes from this machine may be the only ones.
+const MAX_HEAD_START: Duration = Duration::from_millis(250);
+
 /// What the answer of a probe means.
 enum LifeSign<'a> {
     /// *No* is a sign: another machine uses an address that is to move.
@@ -75,6 +78,15 @@ impl<'a> Engine<'a> {
         if let Some(lost) = self.plan.lost_node() {
             let probes = self.life_probes(lost);
             self.probe(lost, &probes, Duration::ZERO, Duration::ZERO);
+        }
+    }
+
+    /// The probes from this machine begin before the other nodes have answered. If these needed
+    /// long, their probes were missing for too long, and the silence begins anew.
+    pub(super) fn restart_late_probes(&mut self, since: Duration) {
+        if self.clock.now().saturating_sub(since) > MAX_HEAD_START {
+            self.client.stop_watching();
+            self.peers.probes.clear();
         }
     }
 

@@ -38,6 +38,9 @@ pub(super) fn final_codes(look: &Look) -> Vec<i32> {
     (0..=FOR_GOOD).filter(is_final).collect()
 }
 
+/// Returns a run-time value by its key.
+type ValueSource<'v> = &'v dyn Fn(&str) -> Option<Value>;
+
 /// A look to be taken.
 pub(crate) struct LookRequest<'a> {
     /// The instance of the step, or the id of the stage.
@@ -131,7 +134,17 @@ impl Engine<'_> {
         command: &ShellCommand,
         before: Option<&Value>,
     ) -> Result<PreparedCommand, String> {
-        let value = |key: &str| if key == BEFORE_VAR { before.cloned() } else { self.runtime_value(key) };
+        self.prepare_command_with(node, command, before, &|key| self.runtime_value(key))
+    }
+
+    fn prepare_command_with(
+        &self,
+        node: &str,
+        command: &ShellCommand,
+        before: Option<&Value>,
+        values: ValueSource,
+    ) -> Result<PreparedCommand, String> {
+        let value = |key: &str| if key == BEFORE_VAR { before.cloned() } else { values(key) };
         let unknown = |var: &str, from: &str| {
             if from.is_empty() {
                 format!("`${var}` is not known")
@@ -187,9 +200,9 @@ impl Engine<'_> {
     }
 
     /// What is sent for a look. The error names the run-time value that is not known.
-    pub(super) fn look_call(&self, request: &LookRequest) -> Result<LookCall, String> {
+    pub(super) fn look_call(&self, request: &LookRequest, values: ValueSource) -> Result<LookCall, String> {
         let LookRequest { node, look, purpose, deadline, .. } = request;
-        let mut sent = self.prepare_command(node, &look.command, None)?;
+        let mut sent = self.prepare_command_with(node, &look.command, None, values)?;
         let ran = matches!(purpose, LookPurpose::After | LookPurpose::Verify);
         sent.script = [units::extra_variables(&look.command, None, ran), sent.script].concat();
         Ok(LookCall { node: node.clone(), sent, deadline: *deadline })
@@ -200,7 +213,7 @@ impl Engine<'_> {
         let mut calls = Vec::new();
         let mut unknown = Vec::new();
         for w in &requests {
-            match self.look_call(w) {
+            match self.look_call(w, &|key| self.runtime_value(key)) {
                 Ok(call) => {
                     calls.push(call);
                     unknown.push(None);
@@ -275,6 +288,9 @@ impl Engine<'_> {
         };
         // A change that was tried may have made its own condition false. The journal decides.
         let was_tried = self.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0);
+        if let Some(change) = self.implying_step(step).filter(|_| !was_tried) {
+            return Ok(Some(Outcome::Skipped(format!("not needed after `{}`", self.title(change)))));
+        }
         if let Some(when) = step.when.as_ref().filter(|_| !was_tried) {
             if let Some(outcome) = self.missing_value(&when.command.wants) {
                 return Ok(Some(outcome));

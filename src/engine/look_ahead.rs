@@ -25,23 +25,30 @@ const WAIT_ON_NODE: Duration = Duration::from_secs(1);
 type Predicted<'a> = (&'a Step, &'a Look, LookPurpose, bool);
 
 impl<'a> Engine<'a> {
-    /// Names the looks after the command of a change: did it take effect, and what comes next on
-    /// the node.
-    pub(super) fn look_ahead_of_change(&mut self, step: &Step, node: &str) {
-        let steps = &self.plan.stages[self.position.stage].steps;
-        let Some(at) = steps.iter().position(|s| s.instance == step.instance) else { return };
-        let StepKind::Change(change) = &steps[at].what else { return };
-        let done = change.done.iter().map(|look| (&steps[at], look, LookPurpose::After, true));
-        let verify = change.verify.iter().map(|look| (&steps[at], look, LookPurpose::Verify, true));
-        let mut looks: Vec<Predicted> = done.chain(verify).collect();
+    /// Names the looks after the command of a change, or after the last one of a chain: did they take
+    /// effect, and what comes next on the node.
+    pub(super) fn look_ahead_of_changes(&mut self, changes: &[&Step], node: &str) {
+        let mut looks: Vec<Predicted> = Vec::new();
+        let mut later: &[Step] = &[];
+        for step in changes {
+            let [step @ Step { what: StepKind::Change(change), .. }, rest @ ..] = self.steps_from(step) else { return };
+            looks.extend(change.done.iter().map(|look| (step, look, LookPurpose::After, true)));
+            looks.extend(change.verify.iter().map(|look| (step, look, LookPurpose::Verify, true)));
+            later = rest;
+        }
         // Without a check nothing tells whether the node is ready for the next one.
         if !looks.is_empty() {
             // The command has no answer that the first look could depend on.
             looks[0].3 = false;
             // What follows must not be checked while another change of the node may be running.
-            let mut beside = steps[at + 1..].iter().take_while(|s| s.with_previous);
+            let mut beside = later.iter().take_while(|s| s.with_previous);
             if !beside.any(|s| self.resolve_location(&s.place).as_deref() == Some(node)) {
-                looks.extend(self.next_looks(node, at + 1));
+                let mut next = self.next_looks(node, self.plan.stages[self.position.stage].steps.len() - later.len());
+                // The proof uses the answers that it has already.
+                next.retain(|(_, look, purpose, _)| {
+                    *purpose != LookPurpose::Proof || !looks.iter().any(|(_, known, ..)| known == look)
+                });
+                looks.extend(next);
             }
         }
         self.predict(node, looks);
@@ -59,7 +66,8 @@ impl<'a> Engine<'a> {
     /// stages.
     pub(super) fn look_ahead_on_target(&mut self) {
         let plan = self.plan;
-        let Some(target) = plan.target.as_deref() else { return };
+        let Some(target) = plan.target.as_deref().filter(|_| !self.peers.is_target_asked) else { return };
+        self.peers.is_target_asked = true;
         let mut looks = self.next_looks(target, plan.stages[self.position.stage].steps.len());
         if let Some(first) = looks.first_mut() {
             first.3 = false;
@@ -68,13 +76,19 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// The command of a change on the target has ended. If an exclusive change follows, the other nodes
-    /// take the looks of its proof while the target checks the result.
+    /// A command has succeeded. While its node checks the result, the other nodes take the looks that
+    /// follow: the target after the source's last chain, the peers before an exclusive change of the target.
     pub(super) fn look_ahead_on_peers(&mut self, step: &Step, node: &str) {
         let plan = self.plan;
-        let steps = &plan.stages[self.position.stage].steps;
-        let Some(at) = steps.iter().position(|s| s.instance == step.instance) else { return };
-        if !group(&steps[at + 1..]).any(|next| next.exclusive) || plan.target.as_deref() != Some(node) {
+        let later = self.steps_from(step).get(1..).unwrap_or_default();
+        // Other commands may return before they have their effect. A change with `when` may be skipped.
+        if step.chain
+            && later.iter().all(|next| next.when.is_some())
+            && plan.stages.get(self.position.stage + 1).is_some_and(|next| self.begins_target_activation(next))
+        {
+            return self.look_ahead_on_target();
+        }
+        if !group(later).any(|next| next.exclusive) || plan.target.as_deref() != Some(node) {
             return;
         }
         for peer in plan.proof.iter().map(|proof| proof.node.as_str()) {
@@ -93,13 +107,21 @@ impl<'a> Engine<'a> {
     }
 
     fn predict(&mut self, node: &str, looks: Vec<Predicted<'a>>) {
+        // A check will probably print the same at its turn as it did early.
+        let expected =
+            |key: &str| self.runtime_value(key).or_else(|| self.plan.value(&self.position.early.values, key));
         let call = |(step, look, purpose, if_true): Predicted| {
             let request: LookRequest = self.look_request(step, node, look, purpose);
             let waits = matches!(purpose, LookPurpose::After | LookPurpose::Verify);
             // The pauses on the node must neither exceed `every` nor use up the deadline of a try.
             let limit = WAIT_ON_NODE.min(step.within).min(step.every * 2).min(step.look_deadline / 2);
             let repeat_for = if waits { limit } else { Duration::ZERO };
-            Some(NextLook { call: self.look_call(&request).ok()?, if_true, final_codes: final_codes(look), repeat_for })
+            Some(NextLook {
+                call: self.look_call(&request, &expected).ok()?,
+                if_true,
+                final_codes: final_codes(look),
+                repeat_for,
+            })
         };
         let looks = looks.into_iter().take(MOST).map_while(call).collect();
         self.client.look_ahead(node, looks);
@@ -124,7 +146,8 @@ impl<'a> Engine<'a> {
             let first: usize = plan.stages[..n].iter().map(|s| s.steps.len()).sum();
             let steps = stage.steps.iter().enumerate().skip(if is_current { from } else { 0 });
             for (i, step) in steps.filter(|(i, step)| !self.is_finished(first + i, step)) {
-                if self.position.early.final_results.contains_key(&step.instance) {
+                if self.position.early.final_results.contains_key(&step.instance) || self.implying_step(step).is_some()
+                {
                     continue;
                 }
                 if let StepKind::Check(Check { looks: on_all_nodes, .. }) = &step.what {

@@ -6,6 +6,7 @@
 use super::attempt::{Attempt, AttemptEnd};
 use super::failure::Failure;
 use super::look::undecided_reason;
+use super::progress::Verified;
 use super::{Engine, EngineResult, Halt};
 use crate::catalog::NO_RETRY;
 use crate::node_client::ClaimStatus;
@@ -161,6 +162,9 @@ impl Engine<'_> {
                 let (signal, then) = (self.interrupts.name().to_string(), "stops here; a resume checks the result");
                 self.record(Event::Interrupted { signal, then: then.into() })?;
                 return Err((None, self.interrupted_halt()));
+            }
+            if let (LookAnswer::Yes, Some((_, verified))) = (result.answer, &mut self.peers.verified) {
+                verified.push(Verified { node: node.into(), look: look.clone(), result: result.clone() });
             }
             let why = match (result.answer, purpose) {
                 (LookAnswer::Yes, LookPurpose::After) => match self.store_captures(step, &result.output)? {

@@ -3,11 +3,14 @@
 
 use super::early_gates::EarlyQuestions;
 use super::gate::GateState;
+use super::look::LookResult;
 use super::silence::ProbeLog;
+use super::system_record::WriteResult;
 use crate::node_client::LookCall;
-use crate::plan::{Plan, Step};
+use crate::plan::{Look, Plan, Step};
 use crate::records::event::PeerStatus;
 use crate::records::run_state::RunState;
+use crate::records::system_record::SystemRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -34,6 +37,12 @@ pub(super) struct Peers {
     /// When the checks of all peers were last true, under this run's locks and without a change or a
     /// question since.
     pub checked_at: Option<Duration>,
+    /// When the last command has ended, and the checks that were true after it. A proof uses them instead of asking the same again.
+    pub verified: Option<(Duration, Vec<Verified>)>,
+    /// The first checks of the target were sent after the last change.
+    pub is_target_asked: bool,
+    /// A system record that only the target has so far, with the result of that write.
+    pub unshared_record: Option<(SystemRecord, Vec<WriteResult>)>,
     /// The source of the failover, if it was active before the first change.
     pub active_before: Option<String>,
     /// Checks of `inactive` that were false before the first change. Together they show that a node
@@ -51,6 +60,20 @@ pub(super) struct Peers {
     /// The activation of the target has begun. From here on, the source must be proven inactive,
     /// too.
     pub target_started: bool,
+}
+
+impl Peers {
+    /// A change begins or time has passed, so earlier checks prove nothing.
+    pub(super) fn forget_checks(&mut self) {
+        (self.checked_at, self.verified, self.is_target_asked) = (None, None, false);
+    }
+}
+
+/// A check that was true after a change.
+pub(super) struct Verified {
+    pub node: String,
+    pub look: Look,
+    pub result: LookResult,
 }
 
 /// The probes for a node's signs of life.
@@ -81,6 +104,8 @@ pub(super) struct Position {
     pub skipped: BTreeSet<String>,
     /// Finished steps whose effect is gone. Their turn comes again.
     pub repeated: BTreeSet<String>,
+    /// Changes whose command has succeeded in this invocation, with the time.
+    pub succeeded: BTreeMap<String, Duration>,
     /// The index of the last step that an earlier invocation tried. Checks before it are finished.
     pub last_changed_step: Option<usize>,
     pub early: EarlyQuestions,
@@ -96,6 +121,7 @@ impl Position {
             recent_checks: Vec::new(),
             skipped: BTreeSet::new(),
             repeated: BTreeSet::new(),
+            succeeded: BTreeMap::new(),
             last_changed_step: last_changed_step(plan, state),
             early: EarlyQuestions::default(),
         }

@@ -12,7 +12,7 @@
 
 use super::look::{LookResult, evidence};
 use super::{Engine, EngineResult, Halt};
-use crate::plan::{Fence, LookAnswer, LookPurpose, Procedure, Proof, StepKind};
+use crate::plan::{Fence, Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
 use crate::question::{Answer, Question};
 use crate::records::event::{Event, PeerStatus};
 use crate::suggestion::{Hint, SuggestedCommand};
@@ -76,7 +76,9 @@ impl Engine<'_> {
         if again && self.peers.checked_at.is_some_and(is_recent) {
             return Ok(());
         }
-        let began = self.clock.now();
+        // The proof may use the checks after the last command, so it counts from there.
+        let began = self.peers.verified.as_ref().map(|(at, _)| *at).filter(|at| is_recent(*at));
+        let began = began.unwrap_or(self.clock.now());
         self.prove_nodes(peers.clone(), again)?;
         let is_checked = |p: &&Proof| {
             self.peers.status.get(&p.node) == Some(&PeerStatus::LookedAt) && self.locks.owned.contains(&p.node)
@@ -245,7 +247,10 @@ impl Engine<'_> {
         }
         let since = self.clock.now();
         let mut results: Vec<Option<LookResult>> = looks.iter().map(|_| None).collect();
-        let mut pending: Vec<usize> = (0..looks.len()).collect();
+        for ((_, step, node, look), result) in looks.iter().zip(&mut results) {
+            *result = self.reuse_verification(step, node, look)?;
+        }
+        let mut pending: Vec<usize> = (0..looks.len()).filter(|i| results[*i].is_none()).collect();
         loop {
             let started_at = self.clock.now();
             let requests = pending.iter().map(|i| {
@@ -276,7 +281,18 @@ impl Engine<'_> {
         Ok(by_node.into_iter().map(combine_checks).collect())
     }
 
-    /// Does the same for one node.
+    /// Uses the verification of the last change for a check of `inactive`, if it has just run the same command on that node.
+    fn reuse_verification(&mut self, step: &Step, node: &str, look: &Look) -> EngineResult<Option<LookResult>> {
+        let recent = self.peers.verified.iter().filter(|(at, _)| self.clock.now().saturating_sub(*at) < MAX_CHECK_AGE);
+        let mut verified = recent.flat_map(|(_, verified)| verified);
+        let Some(same) = verified.find(|v| v.node == node && v.look == *look) else { return Ok(None) };
+        let LookResult { reply, output, .. } = same.result.clone();
+        let (result, taken) = self.look_request(step, node, look, LookPurpose::Proof).into_result(reply, output);
+        self.record(Event::Looked(taken))?;
+        Ok(Some(result))
+    }
+
+    /// Does the same as [`Engine::run_proofs`] for one node.
     pub(super) fn run_proof(&mut self, proof: &Proof) -> EngineResult<PeerStatus> {
         Ok(self.run_proofs(&[proof])?.pop().expect("one was asked for"))
     }

@@ -4,7 +4,8 @@
 //! Invariant: in an exclusive system, the target's record names it as active, with the debts of the
 //! others, before it gets an exclusive resource. If the record cannot be written there, the run
 //! stops before that change.
-//! Invariant: the other nodes get the record if they can be reached. If not, that is reported.
+//! Invariant: the other nodes get the record as soon as that change has started, if they can be
+//! reached. If not, that is reported.
 //!
 //! The debts of a run must be known to the next operator, on any control host.
 
@@ -14,6 +15,9 @@ use crate::records::event::{Event, Outcome, PeerStatus, Verdict};
 use crate::records::system_record::{Debt, DebtKind, SystemRecord, Tested};
 
 const REPLACED: &str = "before ";
+
+/// A node, and why the record could not be written there.
+pub(super) type WriteResult = (String, Result<(), String>);
 
 impl Engine<'_> {
     /// The newest record of this system on the nodes that were greeted.
@@ -122,6 +126,8 @@ impl Engine<'_> {
 
     /// Updates the record at the end of an invocation, while the nodes are locked.
     pub(super) fn update_system_record(&mut self, verdict: Verdict) {
+        // A journal that cannot be written shows with the last record.
+        let _ = self.share_record();
         let finished = matches!(verdict, Verdict::Completed | Verdict::Degraded);
         if let Some(before) = self.replaced().filter(|_| !finished && !self.state.has_changed_anything()) {
             // The change that would have made the node active was refused, so the old record is
@@ -225,7 +231,7 @@ impl Engine<'_> {
     }
 
     /// Writes the record on these nodes in parallel.
-    fn write_on_nodes(&mut self, nodes: Vec<String>, record: &SystemRecord) -> Vec<(String, Result<(), String>)> {
+    fn write_on_nodes(&mut self, nodes: Vec<String>, record: &SystemRecord) -> Vec<WriteResult> {
         // A node that keeps no records was reported before. It cannot keep this one either.
         let why_not = |node: &String| self.greeted.get(node).and_then(|g| g.unrecorded.clone());
         let able: Vec<String> = nodes.iter().filter(|node| why_not(node).is_none()).cloned().collect();
@@ -244,7 +250,7 @@ impl Engine<'_> {
         nodes.into_iter().zip(results).collect()
     }
 
-    /// Writes the record, on `first` before all others. `ours`: this run made the node active, or
+    /// Writes the record. If `first` names a node, the others get it with [`Engine::share_record`]. `ours`: this run made the node active, or
     /// left none active. Otherwise only debts change.
     fn write_record(&mut self, mut record: SystemRecord, first: Option<&str>, ours: bool) -> EngineResult {
         // Another run may have written since this record was read.
@@ -259,13 +265,21 @@ impl Engine<'_> {
         let tests = self.greeted.values().flat_map(|g| &g.registers).flat_map(|r| &r.devices);
         let tests: Vec<Tested> = tests.filter(|t| self.plan.node(&t.node).is_some()).cloned().collect();
         tests.iter().for_each(|t| record.test(t));
-        let others = self.locks.owned.iter().filter(|n| Some(n.as_str()) != first && *n != "here").cloned().collect();
-        let mut results = self.write_on_nodes(first.map(String::from).into_iter().collect(), &record);
+        let results = self.write_on_nodes(first.map(String::from).into_iter().collect(), &record);
         if let [(node, Err(why))] = &results[..]
             && self.locks.owned.contains(node)
         {
             return Err(Halt::NotReady(format!("it cannot be written on {node} that it becomes active: {why}")));
         }
+        self.peers.unshared_record = Some((record, results));
+        if first.is_some() { Ok(()) } else { self.share_record() }
+    }
+
+    /// Writes the newest record on the nodes that do not have it yet. No service waits for them.
+    pub(super) fn share_record(&mut self) -> EngineResult {
+        let Some((record, mut results)) = self.peers.unshared_record.take() else { return Ok(()) };
+        let is_other = |n: &&String| *n != "here" && !results.iter().any(|(first, _)| first == *n);
+        let others = self.locks.owned.iter().filter(is_other).cloned().collect();
         results.extend(self.write_on_nodes(others, &record));
         let (mut written, mut missed) = (Vec::new(), Vec::new());
         for (node, result) in results {

@@ -22,7 +22,9 @@ use std::time::Duration;
 pub(super) struct Together {
     /// Commands whose end was not read yet, by step instance.
     started: BTreeMap<String, StartResult>,
-    /// Those of them that are not the first one on their node. Their checks were not sent with them.
+    /// Chained commands that have ended, with the working time at their start. Their turn comes next.
+    ended: BTreeMap<String, (Attempt, Duration)>,
+    /// Those of `started` that are not the first one on their node. Their checks were not sent with them.
     in_other_session: BTreeSet<String>,
     /// When they were started: by the clock, and in working time.
     at: Duration,
@@ -39,7 +41,7 @@ pub(super) struct Together {
 
 impl Together {
     pub(super) fn is_started(&self, step: &Step) -> bool {
-        self.started.contains_key(&step.instance)
+        self.started.contains_key(&step.instance) || self.ended.contains_key(&step.instance)
     }
     pub(super) fn is_finished(&self, step: &Step) -> bool {
         self.finished.contains(&step.instance)
@@ -49,7 +51,13 @@ impl Together {
     }
     /// The working time at the start of a step whose end was not read yet.
     pub(super) fn began(&self, step: &Step) -> Option<Duration> {
-        self.is_started(step).then_some(self.working_time)
+        let chained = self.ended.get(&step.instance).map(|(_, since)| *since);
+        chained.or(self.is_started(step).then_some(self.working_time))
+    }
+
+    /// Keeps the attempt of a chained change until its turn.
+    pub(super) fn keep_for_turn(&mut self, step: &Step, attempt: Attempt, since: Duration) {
+        self.ended.insert(step.instance.clone(), (attempt, since));
     }
     /// Whether any command may still be running. `last`: whether the last one may.
     pub(super) fn may_be_running(&mut self, last: bool) -> bool {
@@ -95,18 +103,29 @@ impl<'a> Engine<'a> {
     pub(super) fn change_steps(&mut self, steps: &'a [Step]) -> EngineResult {
         let started = self.start_together(steps)?;
         let is_first_started = started.first().is_some_and(|(offset, _)| *offset == 0);
+        self.take_turns(started, Ok(()))?;
+        if is_first_started {
+            return Ok(());
+        }
+        let result = self.change_step(&steps[0]);
+        let chained = (0..).zip(steps).filter(|(_, step)| self.together.ended.contains_key(&step.instance));
+        self.take_turns(chained.collect(), result)
+    }
+
+    /// Records the results of steps that were started before their turn, each with its distance from the current step. Returns
+    /// the first halt, beginning with `result`.
+    fn take_turns(&mut self, steps: Vec<(u32, &Step)>, mut result: EngineResult) -> EngineResult {
         let first = self.position.step_number;
-        let mut result = Ok(());
-        for (offset, step) in started {
+        for (offset, step) in steps {
+            self.together.stopping = result.is_err();
             self.position.step_number = first + offset;
             let ended = self.change_step(step);
             self.together.finished.insert(step.instance.clone());
-            self.together.stopping |= ended.is_err();
             result = result.and(ended);
         }
         self.position.step_number = first;
         self.together.stopping = false;
-        result.and_then(|()| if is_first_started { Ok(()) } else { self.change_step(&steps[0]) })
+        result
     }
 
     /// Starts the first of these steps together with those that may start with it. Returns the steps
@@ -136,7 +155,7 @@ impl<'a> Engine<'a> {
                 // Its own turn tells why it cannot be run.
                 let Ok((claim, sent)) = engine.record_intent(step, change, &node, before)? else { continue };
                 if !starts.iter().any(|start| start.node == node) {
-                    engine.look_ahead_of_change(step, &node);
+                    engine.look_ahead_of_changes(&[step], &node);
                 } else {
                     engine.together.in_other_session.insert(step.instance.clone());
                 }
@@ -195,7 +214,7 @@ impl<'a> Engine<'a> {
     }
 
     /// Whether nothing is special about this step. Otherwise it has a turn of its own.
-    fn can_start(&self, step: &Step, change: &Change, node: &str) -> bool {
+    pub(super) fn can_start(&self, step: &Step, change: &Change, node: &str) -> bool {
         let reads_others = |part: &StdinPart| matches!(part, StdinPart::Output { .. });
         self.position.gate == GateState::Passed
             && self.locks.requested.contains(node)
@@ -203,6 +222,7 @@ impl<'a> Engine<'a> {
             && !self.position.skipped.contains(&step.instance)
             && !self.together.answers.iter().any(|(of, ..)| *of == step.instance)
             && !change.tty
+            && self.implying_step(step).is_none()
             && self.fenced_node(step).is_none()
             && self.skip_if_unreachable(step).is_none()
             && step.runtime_vars().iter().all(|var| self.runtime_value(&var.key).is_some())
@@ -236,10 +256,13 @@ impl<'a> Engine<'a> {
 
     /// Follows a command that was started together with others.
     pub(super) fn follow_started(&mut self, step: &Step, node: &str, claim: &Claim) -> EngineResult<Attempt> {
+        if let Some((attempt, _)) = self.together.ended.remove(&step.instance) {
+            return Ok(attempt);
+        }
         let result = self.together.started.remove(&step.instance).expect("the caller has seen it");
         let attempt = self.follow_from_start(step, node, claim, result, self.together.at)?;
         if self.together.in_other_session.remove(&step.instance) && matches!(attempt.end, AttemptEnd::Exit(0)) {
-            self.look_ahead_of_change(step, node);
+            self.look_ahead_of_changes(&[step], node);
             self.client.send_looks_ahead(node);
         }
         Ok(attempt)

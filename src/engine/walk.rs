@@ -35,8 +35,14 @@ impl Engine<'_> {
 
     fn walk(&mut self) -> EngineResult {
         let plan = self.plan;
+        // A session that becomes root may need a password first.
+        if plan.nodes.iter().all(|node| node.become_root.is_none()) {
+            self.watch_lost_node();
+        }
+        let watched_since = self.clock.now();
         self.check_attested_off()?;
         self.greet_all()?;
+        self.restart_late_probes(watched_since);
         self.report_debts()?;
         let resumed = self.state.has_changed_anything();
         if resumed {

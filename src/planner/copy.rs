@@ -114,6 +114,8 @@ impl Planner<'_> {
                 early: None,
                 temporary: false,
                 with_previous: false,
+                chain: false,
+                implied_by: None,
                 only_early: false,
                 if_reachable: false,
                 prefer: None,

@@ -200,6 +200,8 @@ impl FenceStepTemplate<'_> {
             early: None,
             temporary: false,
             with_previous: false,
+            chain: false,
+            implied_by: None,
             only_early: false,
             if_reachable: false,
             prefer: None,

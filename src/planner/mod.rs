@@ -118,6 +118,8 @@ fn plan_once(
 /// Parts of the plan that are collected while its steps are compiled.
 #[derive(Default)]
 struct PlanExtras {
+    /// The ids of the changes that were planned so far.
+    changes: HashSet<String>,
     paths: Vec<Value>,
     addresses: Vec<Value>,
     secrets: Vec<String>,

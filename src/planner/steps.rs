@@ -225,6 +225,10 @@ impl Planner<'_> {
             check.lost = self.uncontacted_voters(cast);
         }
         let times = deadlines(step);
+        let implied_by = step.implied_by.as_ref().and_then(|id| self.implying_step_id(id));
+        if matches!(what, StepKind::Change(_)) && !self.out.changes.contains(&id) {
+            self.out.changes.insert(id.clone());
+        }
         out.push(plan::Step {
             id,
             instance,
@@ -252,6 +256,8 @@ impl Planner<'_> {
             only_early: step.early == Some(Early::Only),
             temporary: step.temporary,
             with_previous: false,
+            chain: step.chain,
+            implied_by,
             if_reachable: false,
             prefer: step.prefer,
             reverses: step.reverses.iter().filter_map(|of| self.reversed_step_id(stage_id, of)).collect(),
@@ -282,17 +288,29 @@ impl Planner<'_> {
     fn reversed_step_id(&mut self, stage_id: &str, of: &Located<String>) -> Option<String> {
         let proc = stage_id.rsplit_once('/').map_or("", |(proc, _)| proc);
         let name = proc.rsplit('/').next().unwrap_or_default();
-        let stages = self.pb.procedure(name).unwrap_or_default();
+        let form = "STAGE/STEP: the ids of a stage and of its step";
+        self.has_step(name, &of.value, &of.span, form).then(|| format!("{proc}/{}", of.value))
+    }
+
+    /// Returns the id of the step that `implied-by` names, if this plan has it as an earlier change.
+    fn implying_step_id(&mut self, id: &Located<String>) -> Option<String> {
+        let (name, step) = id.split_once('/').unwrap_or((id, ""));
+        let form = "PROCEDURE/STAGE/STEP: the name of a procedure, and the ids of a stage and of its step";
+        (self.has_step(name, step, &id.span, form) && self.out.changes.contains(id.as_str())).then(|| id.value.clone())
+    }
+
+    /// Whether a procedure has the step STAGE/STEP. Reports it if not.
+    fn has_step(&mut self, procedure: &str, id: &str, span: &Range<usize>, form: &str) -> bool {
+        let stages = self.pb.procedure(procedure).unwrap_or_default();
         let ids = |stage: &Stage| {
             stage.steps.iter().map(|s| format!("{}/{}", stage.ident().unwrap_or_default(), s.id())).collect()
         };
         let known: Vec<String> = stages.iter().flat_map(|stage| -> Vec<String> { ids(stage) }).collect();
-        if !known.contains(&of.value) {
-            let hint = crate::problem::did_you_mean(&of.value, known.iter().map(String::as_str));
-            self.problem(&of.span, format!("`{name}` has no step `{}`", of.value)).hint =
-                hint.or_else(|| Some("STAGE/STEP: the ids of a stage and of its step".into()));
-            return None;
+        let is_known = known.iter().any(|known| known == id);
+        if !is_known {
+            let hint = crate::problem::did_you_mean(id, known.iter().map(String::as_str));
+            self.problem(span, format!("`{procedure}` has no step `{id}`")).hint = hint.or_else(|| Some(form.into()));
         }
-        Some(format!("{proc}/{}", of.value))
+        is_known
     }
 }

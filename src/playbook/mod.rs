@@ -256,6 +256,9 @@ pub struct Step {
     pub early: Option<Early>,
     pub temporary: bool,
     pub parallel: Parallel,
+    pub chain: bool,
+    /// PROCEDURE/STAGE/STEP ([`crate::plan::Step::implied_by`]).
+    pub implied_by: Option<Located<String>>,
     pub prefer: Option<crate::plan::Prefer>,
     /// STAGE/STEP of the same procedure ([`crate::plan::Step::reverses`]).
     pub reverses: Vec<Located<String>>,

@@ -300,6 +300,8 @@ fn step(mut raw: RawStep, r: &mut Reader) -> Step {
         early: raw.early.take(),
         temporary: raw.temporary.take().unwrap_or(false),
         parallel: raw.parallel.take().unwrap_or_default(),
+        chain: raw.chain.take().unwrap_or_default(),
+        implied_by: raw.implied_by.take(),
         prefer: raw.prefer.take().map(|p| p.value),
         reverses: text_list(&mut raw.reverses).unwrap_or_default(),
         span: raw.span,
@@ -341,7 +343,12 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     only("temporary", &raw.temporary.key, kind == StepKeys::Run, "`run`: hawiz undoes it at the end of the run");
     let with = "`run` without `tty`; a `check` always runs on all its nodes at the same time";
     only("parallel", &raw.parallel.key, kind == StepKeys::Run && !tty, with);
+    let is_plain = !tty && !raw.parallel.given() && !raw.when.given();
+    only("chain", &raw.chain.key, kind == StepKeys::Run && is_plain, "`run` without `tty`, `parallel` and `when`");
     let standby = r_procedure == "standby";
+    let is_evidence = standby || ["inactive", "alive", "fence"].contains(&r_procedure.as_str());
+    let with = "steps without `when`, outside `inactive`, `alive`, `standby` and `fence`";
+    only("implied-by", &raw.implied_by.key, !is_evidence && !raw.when.given(), with);
     only("prefer", &raw.prefer.key, check && standby, "a `check` of `standby`");
     only("exclusive", &raw.exclusive.key, !check, "`run` and `manual`; a `check` changes nothing");
     only("retry", &raw.retry.key, kind == StepKeys::Run, "`run`; a check is repeated with `within` and `every`");

@@ -275,6 +275,10 @@ table! {
         "temporary" temporary: bool,
         /// What starts at the same time: the change on all its nodes, also the items of its loop, or also the change before it.
         "parallel" parallel: Parallel,
+        /// Whether the change starts as soon as the command before it has succeeded, without checks between them.
+        "chain" chain: bool,
+        /// An earlier change, as PROCEDURE/STAGE/STEP. If its command has just succeeded, this step is skipped.
+        "implied-by" implied_by: Located<String>,
         /// In `standby`: the standby with this output takes over if the operator names none.
         "prefer" prefer: Located<Prefer>,
         /// Earlier steps, as STAGE/STEP, whose effect this step reverses.

@@ -61,17 +61,18 @@ hz_hello() { # seq state tmpfs
   hz_whoami
   hz_judge "$3"
   { read -r hz_id <"$hz_state/id"; } 2>/dev/null
-  hz_begin "$1"
   hz_stat $$
-  if [ "$hz_pg" = $$ ]; then hz_line "group $$"; fi
-  hz_line "boot $hz_boot"
-  hz_line "uid $hz_uid"
-  hz_line "id $hz_id"
-  hz_line "unrecorded $hz_why"
-  hz_line "problem $hz_kind"
-  # What sshd reports about the connection: client, port, server, port. After becoming root it comes
-  # from the login.
-  hz_line "reached ${hz_by-${SSH_CONNECTION-}}"
+  [ "$hz_pg" = $$ ] || hz_pg=
+  # One write, because each one becomes a packet. `reached` is what sshd reports about the connection:
+  # client, port, server, port. After becoming root it comes from the login.
+  hz_begin "$1"
+  hz_line "group $hz_pg
+boot $hz_boot
+uid $hz_uid
+id $hz_id
+unrecorded $hz_why
+problem $hz_kind
+reached ${hz_by-${SSH_CONNECTION-}}"
   hz_registers
   hz_addresses
   hz_end "$1" 0

@@ -135,7 +135,7 @@ impl NodeSession {
         let answer =
             self.call_retrying("hz_unlock", &words, REQUEST_TIMEOUT).map_err(self.connector.link_lost_error())?;
         self.held_lock = Some(HeldLock { released: true, ..lock });
-        match answer.trim().strip_prefix("failed ") {
+        match answer.trim().strip_suffix("failed").map(str::trim) {
             Some(why) => Err(self.connector.link_lost_error()(LinkLost(format!("cannot release the lock: {why}")))),
             None => Ok(()),
         }

@@ -1,7 +1,5 @@
 # The node's lock, the replica of a run's journal and the system records. Follows frame.sh and
-# look.sh at the first call that needs it; the client sets hz_leader before. The functions for steps
-# follow later (steps.sh), because all of it together is more than a new connection sends without
-# waiting for an acknowledgement.
+# look.sh at the first call that needs it; the client sets hz_leader before.
 
 # Saves the login's umask. Files that hawiz writes from here on are readable only by their owner,
 # unless the code says otherwise.
@@ -47,9 +45,8 @@ hz_silence() { # adds to hz_w for how long the holder of hz_g has been silent
   fi
   hz_w="$hz_w, last heard of $hz_y"
 }
-# Finds other users who can write to a folder or replace it: here or above it is a folder that
-# belongs neither to root nor to the login. The same `ls` says which pid namespace this is.
-hz_foul() { # folder; changes the current directory
+# Lists a folder, all above it, and the pid namespace. Replaces its shell.
+hz_list() { # folder
   hz_p=$1
   PWD=
   cd -P "$hz_p" 2>/dev/null
@@ -60,26 +57,25 @@ hz_foul() { # folder; changes the current directory
       hz_d=${hz_d%/*}
     done
   done
-  ls -ldn / "$@" /proc/self/ns/pid 2>/dev/null | while read -r hz_m hz_x hz_o hz_y hz_x hz_x hz_x hz_x hz_e; do
-    case $hz_e in
-    /proc/self/ns/pid*)
-      hz_line "ns ${hz_e#* -> }"
-      continue
-      ;;
-    esac
-    case $hz_o in
-    0 | "$hz_uid") ;;
-    # The owner of files whose user is unknown in this user namespace.
-    65534) if [ "$hz_e" = "$hz_state" ]; then hz_line "$hz_e belongs to uid $hz_o"; fi ;;
-    *) hz_line "${hz_e%% -> *} belongs to uid $hz_o" ;;
-    esac
-    case $hz_m.$hz_uid.$hz_y in
-    l*) ;;
-    ????????w[!tT]*) hz_line "everybody can write $hz_e" ;;
-    ?????w??[!w]*.0.0) ;;
-    ????????w* | ?????w*.0.*) if [ "$hz_e" = "$hz_state" ]; then hz_line "others can write $hz_e"; fi ;;
-    esac
-  done
+  exec ls -ldn / "$@" /proc/self/ns/pid 2>/dev/null
+}
+# Reads a line of hz_list. Sets hz_v if other users can write to the folder or replace it: it belongs
+# neither to root nor to the login, or its mode allows it.
+hz_foul() { # path mode links owner group
+  case $1 in /proc/self/ns/pid*) hz_ns=${1##*\[} && hz_ns=${hz_ns%\]*} && return ;; esac
+  [ -z "$hz_v" ] || return 0
+  case ${4-} in
+  0 | "$hz_uid") ;;
+  # The owner of files whose user is unknown in this user namespace.
+  65534) if [ "$1" = "$hz_state" ]; then hz_v="$1 belongs to uid $4" && return; fi ;;
+  *) hz_v="${1%% -> *} belongs to uid ${4-}" && return ;;
+  esac
+  case $2.$hz_uid.$5 in
+  l*) ;;
+  ????????w[!tT]*) hz_v="everybody can write $1" ;;
+  ?????w??[!w]*.0.0) ;;
+  ????????w* | ?????w*.0.*) if [ "$1" = "$hz_state" ]; then hz_v="others can write $1"; fi ;;
+  esac
 }
 # Sets hz_v: why the lock holder cannot be determined, or why these files must not be used. False if
 # there is no such reason.
@@ -96,13 +92,13 @@ hz_closed() {
     hz_v="permission denied: $hz_state/lock"
   elif [ -z "$hz_why" ]; then
     # A user who cannot write here does not start steps from here either.
-    hz_v=$(hz_foul "$hz_p")
-    case $hz_v in *"ns pid:["*) hz_ns=${hz_v##*"ns pid:["} && hz_ns=${hz_ns%%\]*} ;; esac
-    case $hz_v in
-    "ns "*"$hz_nl"*) hz_v=${hz_v#*"$hz_nl"} ;;
-    "ns "*) hz_v= ;;
-    esac
-    hz_v=${hz_v%%"$hz_nl"*}
+    hz_y=$(hz_list "$hz_p")$hz_nl
+    set -f
+    while hz_x=${hz_y%%"$hz_nl"*} && [ -n "$hz_x" ]; do
+      hz_y=${hz_y#*"$hz_nl"}
+      hz_foul "/${hz_x#* /}" $hz_x
+    done
+    set +f
     hz_v=${hz_v:+the state directory is not safe: $hz_v}
   fi
   [ -n "$hz_v" ]
@@ -272,11 +268,11 @@ hz_unlock() { # seq run generation
   hz_gen='' hz_gone=''
   hz_y=
   if hz_generation && [ "${hz_g##*/}" = "$3" ]; then
-    if hz_x=$(hz_release "$hz_state/run.$2" 2>&1); then
+    if hz_release "$hz_state/run.$2" 2>&1; then
       hz_y=$hz_state/run.$2/finished
       true >"$hz_y"
     else
-      hz_line "failed $hz_x"
+      echo failed
     fi
   fi
   hz_end "$1" 0

@@ -4,7 +4,7 @@
 //! Invariant: an answer comes from the node; hawiz never makes one up.
 //!
 //! A link can be cut at any byte, and hawiz must still be able to tell whether a step ran. So every
-//! node gets the same small prelude (`frame.sh`, `lock.sh`, `steps.sh`) over the stream that its
+//! node gets the same small prelude (`frame.sh`, `lock.sh`, `steps.sh`, `claims.sh`) over the stream that its
 //! transport opens. The node keeps the record: it claims the step, starts it under a supervisor
 //! that outlives the link, and stores its exit code.
 //!

@@ -28,12 +28,12 @@ pub const REGISTER: &str = include_str!("register.sh");
 pub const LOOK: &str = include_str!("look.sh");
 pub const LOCK: &str = include_str!("lock.sh");
 pub const STEPS: &str = include_str!("steps.sh");
+pub const CLAIMS: &str = include_str!("claims.sh");
 pub const SUPERVISOR: &str = include_str!("supervisor.sh");
-/// The functions of [`LOOK`] and of [`LOCK`] that are called. All others are in [`STEPS`] or need
-/// it.
+/// The functions of [`LOOK`] and of [`LOCK`] that are called. `hz_lock` and `hz_start` need [`STEPS`].
+/// All others are in [`CLAIMS`] or need it.
 pub const LOOK_FUNCTIONS: [&str; 6] = ["hz_look", "hz_ahead", "hz_feed", "hz_plain", "hz_kill", "hz_syslog"];
-pub const LOCK_FUNCTIONS: [&str; 7] =
-    ["hz_lock", "hz_ours", "hz_unlock", "hz_who", "hz_inscribe", "hz_copy", "hz_plan"];
+pub const LOCK_FUNCTIONS: [&str; 6] = ["hz_ours", "hz_unlock", "hz_who", "hz_inscribe", "hz_copy", "hz_plan"];
 
 /// The part of the shell functions that a call needs. Each part includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +41,7 @@ pub enum FunctionSet {
     Looks,
     Lock,
     Steps,
+    Claims,
 }
 
 impl FunctionSet {
@@ -51,7 +52,11 @@ impl FunctionSet {
         match name {
             _ if is_one_of(&LOOK_FUNCTIONS) => FunctionSet::Looks,
             _ if is_one_of(&LOCK_FUNCTIONS) => FunctionSet::Lock,
-            _ => FunctionSet::Steps,
+            // A step follows the lock, and it may be the one that ends an outage.
+            b"hz_lock" | b"hz_start" => FunctionSet::Steps,
+            // An assignment. The lock's text sets its variables when it is loaded, so it must come first.
+            _ if name.contains(&b'=') => FunctionSet::Lock,
+            _ => FunctionSet::Claims,
         }
     }
 }
@@ -120,7 +125,9 @@ pub fn eval_text(text: &str) -> Vec<u8> {
 /// reads it byte by byte.
 pub fn minify(source: &str) -> String {
     let lines = source.lines().map(str::trim_start).filter(|l| !l.is_empty() && !l.starts_with('#'));
-    lines.fold(String::new(), |all, line| all + line + "\n")
+    // The comment after the name of a function lists its arguments.
+    let code = lines.map(|line| line.find("() { # ").map_or(line, |at| &line[..at + "() {".len()]));
+    code.fold(String::new(), |all, line| all + line + "\n")
 }
 
 #[cfg(test)]
@@ -132,7 +139,7 @@ mod tests {
     fn nothing_that_is_called_after_the_greeting_is_known_to_the_greeting_alone() {
         const TAKEOVER: &str = include_str!("takeover.sh");
         let greets = HELLO.lines().filter_map(|l| l.split_once("() {")).map(|(name, _)| name);
-        let later = [FRAME, LOOK, REGISTER, LOCK, STEPS, SUPERVISOR, TAKEOVER].map(minify).concat();
+        let later = [FRAME, LOOK, REGISTER, LOCK, STEPS, CLAIMS, SUPERVISOR, TAKEOVER].map(minify).concat();
         let words: Vec<&str> = later.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').collect();
         let missing: Vec<&str> = greets.filter(|name| words.contains(name)).collect();
         assert_eq!(missing, [""; 0], "they belong into a part that both shells get");

@@ -5,8 +5,8 @@
 
 use super::look_ahead::LooksAhead;
 use super::prelude::{
-    COMMAND_LOOP, FRAME, FunctionSet, HELLO, LOCK, LOOK, OWN_PROCESS_GROUP, REGISTER, STEPS, SUPERVISOR, eval_text,
-    initial_command, minify, quote_source, text_word,
+    CLAIMS, COMMAND_LOOP, FRAME, FunctionSet, HELLO, LOCK, LOOK, OWN_PROCESS_GROUP, REGISTER, STEPS, SUPERVISOR,
+    eval_text, initial_command, minify, quote_source, text_word,
 };
 use super::privilege::{self, Become, PasswordPrompt};
 use crate::plan::{Connection, Node};
@@ -223,11 +223,12 @@ impl Link {
     }
     /// Queues `function SEQ words…`. It is written while waiting for the answer.
     pub fn call(&mut self, function: &str, words: &[&[u8]]) {
-        let mut message = Vec::new();
+        // One text for all functions that are missing, because each text costs the node a process.
+        let (mut message, mut functions) = (Vec::new(), String::new());
         match self.next_nonce.take() {
             Some(NextNonce::NewShell(nonce)) => {
                 let parts = [FRAME, LOOK].map(minify).concat();
-                message = eval_text(&format!("hz_n={nonce}\nhz_state=$1 hz_boot=$2 hz_why=$3\n{parts}"));
+                functions = format!("hz_n={nonce}\nhz_state=$1 hz_boot=$2 hz_why=$3\n{parts}");
                 self.nonce = nonce;
             }
             Some(NextNonce::SameShell(nonce)) => {
@@ -237,13 +238,15 @@ impl Link {
             None => {}
         }
         self.required = self.required.max(FunctionSet::needed_by(function.as_bytes()));
-        if self.loaded < FunctionSet::Lock && self.required >= FunctionSet::Lock {
-            let lock = [REGISTER, LOCK].map(minify).concat();
-            let text = format!("hz_leader={}\n{lock}", quote_source(minify(SUPERVISOR).as_bytes()));
-            message.extend(eval_text(&text));
+        let is_missing = |set: FunctionSet| self.loaded < set && set <= self.required;
+        if is_missing(FunctionSet::Lock) {
+            functions += &format!("hz_leader={}\n", quote_source(minify(SUPERVISOR).as_bytes()));
         }
-        if self.loaded < FunctionSet::Steps && self.required >= FunctionSet::Steps {
-            message.extend(eval_text(&minify(STEPS)));
+        let (lock, steps, claims) = (FunctionSet::Lock, FunctionSet::Steps, FunctionSet::Claims);
+        let parts = [(lock, REGISTER), (lock, LOCK), (steps, STEPS), (claims, CLAIMS)];
+        functions.extend(parts.into_iter().filter(|(set, _)| is_missing(*set)).map(|(_, text)| minify(text)));
+        if !functions.is_empty() {
+            message.extend(eval_text(&functions));
         }
         self.loaded = self.loaded.max(self.required);
         message.append(&mut self.queued_before);

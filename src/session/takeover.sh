@@ -1,5 +1,5 @@
 # Functions for a second control host: what a run has left on the node, its replicas, and releasing
-# its lock. Sent when needed, to a session that has steps.sh.
+# its lock. Sent when needed, to a session that has claims.sh.
 
 # Prints the status of every claim of a run. Revokes none.
 hz_stands() { # of the claim in the current directory

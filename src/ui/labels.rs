@@ -219,6 +219,12 @@ pub(super) fn step_notes(step: &Step, terminal: &str) -> String {
     if step.with_previous {
         out.push("starts with the step before it".to_string());
     }
+    if step.chain {
+        out.push("starts right after the command before it".to_string());
+    }
+    if step.implied_by.is_some() {
+        out.push("unless an earlier step confirms it".to_string());
+    }
     if step.if_reachable {
         out.push("if reachable".to_string());
     }

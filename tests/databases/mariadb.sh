@@ -51,6 +51,19 @@ hz deactivate --on a --yes
 if sql a "insert into app.written values (1000009)"; then exit 1; fi
 refused 9 "rolled back" rollback "$(ls "$dir/state/runs" | grep deactivate)" --yes
 
+say "the next primary stops receiving at the last moment: the old one goes on"
+late="mariadb --defaults-file=$dir/a/my.cnf -e 'insert into app.written values (999998)'"
+with_fault "sql 'stop slave io_thread'; $late; true" refused 6 "Clients can write on a again" failover --from a --to b --yes
+put 999999
+sql b "start slave io_thread"
+
+say "c has a transaction of its own: the failover is refused before the primary stops"
+sql c "set gtid_domain_id = 7; create database stray"
+with_fault false refused 4 "c has more than b" failover --from a --to b --yes
+put 999997
+sql c "stop slave"
+typed clone/copy-the-primary-to-target c run clone --on c --yes
+
 say "planned failover: no acknowledged write is lost"
 while_writing hz failover --from a --to b --yes
 hz status

@@ -90,3 +90,20 @@ stop_hosts() {
   : >"$dir/enough"
   for node in a b c; do kill "$(cat "$dir/$node.pid")" 2>/dev/null || :; done
 }
+# with_fault SCRIPT COMMAND...: the command with a playbook that runs SCRIPT on the next primary right before the source stops, and that
+# waits only a few seconds.
+with_fault() {
+  cat >"$dir/fault.step" <<END
+  [[deactivate.step]]
+  name = "Fault"
+  on = "to"
+  run.sh = '''$1'''
+  undo.none = "a test"
+END
+  shift
+  awk -v "step=$dir/fault.step" '/\[\[deactivate.step\]\]/ && !seen++ { while ((getline line <step) > 0) print line } 1' "$playbook" |
+    sed 's/+ 30))/+ 2))/; s/max_lag + 20/2/; s/^  within = "[36]0s"/  within = "1s"/' >"$dir/fault.toml"
+  shipped=$playbook playbook=$dir/fault.toml
+  "$@"
+  playbook=$shipped
+}

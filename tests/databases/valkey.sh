@@ -42,6 +42,13 @@ for node in a b; do hz setup --on "$node" --yes; done
 hz activate --on a --yes
 put 2
 
+say "the next primary loses its connection at the last moment: the old one goes on"
+with_fault 'kv_do "REPLICAOF 127.0.0.1 1"; kv_ask "$vip" "SET late 1"' \
+  refused 6 "Clients can write again" failover --from a --to b --yes
+put 3
+[ "$(ask "$(address b)" "REPLICAOF $vip 6379")" = OK ]
+until [ "$(ask "$(address b)" "GET late")" = 1 ]; do sleep 0.1; done
+
 say "planned failover: a client that waits gets an error or an answer, and no answer is lost"
 REDISCLI_AUTH=$password VALKEYCLI_AUTH=$password "$tool-cli" -h "$vip" SUBSCRIBE news >"$dir/listener" 2>&1 &
 while_writing hz failover --from a --to b --yes

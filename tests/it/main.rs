@@ -14,6 +14,7 @@ mod test_node;
 mod boot_guard; // the ownership record and the boot guard
 mod catalog; // the texts of the catalogue's operations
 mod catalog_run; // these texts, run
+mod chain; // changes without checks between them, and steps that they imply
 mod copy; // a file of another node
 mod crash; // SIGKILL at any time, then `resume`
 mod demo; // the built-in demo and its tour

@@ -55,6 +55,13 @@ pub struct Step {
     /// The change does not depend on the one before it, so both may start at the same time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_previous: bool,
+    /// The change starts as soon as the command before it has succeeded. Both are checked before the
+    /// first command and verified after the last one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub chain: bool,
+    /// The id of an earlier change whose successful command makes this step unnecessary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub implied_by: Option<String>,
     /// If the node does not answer, the change is left out and becomes pending clean-up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub if_reachable: bool,

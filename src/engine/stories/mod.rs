@@ -5,6 +5,7 @@
 //! is in `expected/NAME.txt`; `HAWIZ_BLESS=1` writes it. Read the difference before you commit
 //! it.
 
+mod chain;
 mod failover;
 mod fake_cluster;
 mod passthrough;

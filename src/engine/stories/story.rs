@@ -79,6 +79,8 @@ fn step(name: &str, on: &str, what: StepKind) -> Step {
         early: None,
         temporary: false,
         with_previous: false,
+        chain: false,
+        implied_by: None,
         only_early: false,
         if_reachable: false,
         prefer: None,

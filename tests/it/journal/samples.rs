@@ -43,6 +43,8 @@ fn step(id: &str, place: Location, what: StepKind) -> Step {
         early: None,
         temporary: false,
         with_previous: false,
+        chain: false,
+        implied_by: None,
         only_early: false,
         if_reachable: false,
         prefer: None,

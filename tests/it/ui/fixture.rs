@@ -66,6 +66,8 @@ pub fn step(on: &str, id: &str, item: Option<(&str, &str)>, title: &str, what: S
         early: None,
         temporary: false,
         with_previous: false,
+        chain: false,
+        implied_by: None,
         only_early: false,
         if_reachable: false,
         prefer: None,

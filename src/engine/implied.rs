@@ -1,0 +1,22 @@
+//! Steps that an earlier change makes unnecessary (`implied-by`).
+//!
+//! Invariant: only a command counts that this invocation has seen succeed. A change that was already done, whose end was learnt
+//! later, or whose verification failed implies nothing.
+
+use super::Engine;
+use super::gate::MAX_ANSWER_AGE;
+use crate::plan::Step;
+
+impl<'a> Engine<'a> {
+    /// The change that has just made this step unnecessary. All its instances must have succeeded.
+    pub(super) fn implying_step(&self, step: &Step) -> Option<&'a Step> {
+        let id = step.implied_by.as_deref()?;
+        let is_recent = |change: &Step| {
+            let at = self.position.succeeded.get(&change.instance);
+            at.is_some_and(|at| self.clock.now().saturating_sub(*at) < MAX_ANSWER_AGE)
+        };
+        let mut changes = self.plan.steps().filter(|change| change.id == id);
+        let first = changes.next()?;
+        (is_recent(first) && changes.all(is_recent)).then_some(first)
+    }
+}
