@@ -1,6 +1,7 @@
 # Finds a step by its claim: tells its status, follows it, stops it, reads its output. Follows steps.sh
 # at the first call that needs it. A run without a fault has no such call.
 
+hz_namespace
 hz_find() { # run hash: hz_d, and false when there is no such claim
   for hz_d in "$hz_state"/lock/*/"$2" "$hz_state/run.$1"/gen.*/"$2"; do
     if [ -f "$hz_d" ]; then return 0; fi

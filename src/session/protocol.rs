@@ -266,7 +266,7 @@ impl Link {
     }
     /// Sends the shell functions now, so that the first step does not wait for them.
     pub fn load_all_functions(&mut self, deadline: Duration) -> Result<(), LinkLost> {
-        self.required = FunctionSet::Steps;
+        self.required = FunctionSet::Claims;
         self.call("hz_ours", &[]);
         self.answer(deadline).map(drop)
     }

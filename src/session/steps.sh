@@ -2,12 +2,13 @@
 # and indentation are removed before it is sent. Needs only POSIX tools and setsid; runs in dash,
 # bash, busybox sh and mksh.
 
-# The pid namespace, unless taking the lock has found it.
-if [ -z "$hz_ns" ]; then
+# Sets hz_ns to the pid namespace, unless taking the lock has found it.
+hz_namespace() {
+  [ -z "$hz_ns" ] || return 0
   hz_ns=$(ls -l /proc/self/ns/pid 2>/dev/null)
   hz_ns=${hz_ns##*\[}
   hz_ns=${hz_ns%\]*}
-fi
+}
 # A short pause. Where `sleep` knows no fractions, it is a second.
 hz_nap=0.1
 hz_pause() {
@@ -70,6 +71,7 @@ hz_start() { # seq run generation hash text stdin secret cap
   hz_gen=$hz_state/lock/$3
   hz_d=$hz_gen/$4
   hz_skip='' hz_failed=1
+  hz_namespace
   hz_begin "$1"
   hz_beat
   if [ -n "$hz_torn" ]; then hz_torn='' && hz_line "@$hz_n.$1~"; fi
