@@ -1,11 +1,11 @@
-//! Early questions: a failover asks the gates of all stages before its first change, so that nobody
-//! reads a question while the service is down.
+//! Early questions: a failover asks the gates of all stages before its first change, so that the operator
+//! reads no question while the service is down.
 //!
 //! Invariant: an early answer counts as long as the checks behind its question give the same
 //! results. They are repeated when the stage begins; if a result differs, the gate is asked again.
 //! Invariant: the records of a gate stay at its stage. An early answer has a record of its own, so
 //! that a resumed run can use it.
-//! Invariant: no proof depends on an answer. Proofs are made at their places, whoever was asked when.
+//! Invariant: no proof depends on an answer. Proofs are made at their places, whenever the gate was asked.
 
 use super::check::NodeResults;
 use super::look::{LookRequest, LookResult, captured_values};
@@ -64,7 +64,7 @@ pub(super) fn state_word(done: bool) -> &'static str {
     if done { DONE } else { TO_DO }
 }
 
-/// The question about a stage. Whoever shows it adds the text.
+/// The question about a stage. The view adds the text.
 pub(super) fn gate_question(stage: &Stage, lines: Vec<String>) -> Question {
     let (id, gate, digest) = (stage.id.clone(), stage.gate.clone(), stage.digest.clone());
     Question::Gate { stage: id, gate, digest, lines, view: Vec::new() }
@@ -81,7 +81,7 @@ fn is_by_hand(step: &Step) -> bool {
 
 impl Engine<'_> {
     /// Passes the gate of the current stage: uses its early answer, or asks. Returns how long the
-    /// operator took, or `None` if nobody was asked.
+    /// operator took, or `None` if the operator was not asked.
     pub(super) fn pass_gate(&mut self) -> EngineResult<Option<Duration>> {
         let stage = &self.plan.stages[self.position.stage];
         if stage.gate == Gate::Open {

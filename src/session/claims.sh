@@ -9,7 +9,8 @@ hz_find() { # run hash: hz_d, and false when there is no such claim
   hz_d=
   return 1
 }
-hz_group() { # group: true while somebody is in it who is not a zombie; hz_left says who
+# True while the process group has a member that is not a zombie. Sets hz_left to that member.
+hz_group() { # group
   for hz_y in /proc/[0-9]*; do
     if hz_stat "${hz_y#/proc/}" && [ "$hz_pg" = "$1" ]; then
       case $hz_st in Z | X | x) ;; *) hz_left="process ${hz_y#/proc/}, state $hz_st"; return 0 ;; esac
@@ -17,7 +18,9 @@ hz_group() { # group: true while somebody is in it who is not a zombie; hz_left 
   done
   return 1
 }
-hz_alive() { # of the claim in the current directory: is its leader there; if not, hz_no says why, if it is not plain
+# True if the supervisor of the claim in the current directory runs. If not, hz_no has the reason, if
+# there is a special one.
+hz_alive() {
   hz_no='' hz_k='' hz_pid='' hz_ts=''
   [ -e "$hz_f.go" ] && [ ! -s "$hz_f.go" ] || return 1
   { read -r hz_k hz_b hz_i hz_pid hz_ts hz_x <"$hz_f.who"; } 2>/dev/null

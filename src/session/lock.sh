@@ -27,7 +27,8 @@ hz_beat() {
   umask 077
   if [ ! -d "$hz_gen" ]; then hz_taken "${hz_gen##*/}" && hz_gone=" $hz_v"; fi
 }
-hz_silence() { # adds to hz_w for how long the holder of hz_g has been silent
+# Adds to hz_w how long the holder of the generation hz_g has been silent.
+hz_silence() {
   hz_x='' hz_y='' hz_z=''
   { read -r hz_x hz_y <"$hz_g/heard" && read -r hz_z hz_e </proc/uptime; } 2>/dev/null
   [ -n "$hz_y" ] && [ -n "$hz_z" ] || return 0
@@ -103,7 +104,8 @@ hz_closed() {
   fi
   [ -n "$hz_v" ]
 }
-hz_generation() { # hz_g: the generation that is there now, its run and words in hz_r and hz_w
+# Sets hz_g to the current generation, hz_r to its run, and hz_w to the description of its holder.
+hz_generation() {
   hz_g='' hz_r='' hz_w=''
   for hz_x in "$hz_state"/lock/*; do
     if [ -d "$hz_x" ]; then hz_g=$hz_x; fi
@@ -113,13 +115,16 @@ hz_generation() { # hz_g: the generation that is there now, its run and words in
   hz_w=${hz_w:-somebody whose name cannot be read}
   hz_silence
 }
-hz_station() { # run: hz_s the station that has worked on it last, hz_v who that was, hz_z why its lock was broken, with hz_v too
+# Sets hz_s to the last control host of a run, hz_z to the reason why its lock was broken, and hz_v to
+# a description with both.
+hz_station() { # run
   hz_s='' hz_v='' hz_z=''
   { read -r hz_s && IFS= read -r hz_v && IFS= read -r hz_z; } 2>/dev/null <"$hz_state/run.$1/station"
   { IFS= read -r hz_z <"$hz_state/run.$1/broken"; } 2>/dev/null
   hz_v=$hz_v${hz_z:+; $hz_z}
 }
-hz_barred() { # run stations: says who has the lock that this run may not take; false: it is free, or this run's own
+# Prints the lock holder. False if the lock is free, or if this run may take it.
+hz_barred() { # run control-hosts
   hz_generation || return
   hz_station "$1"
   if [ "$hz_r" != "$1" ]; then
@@ -133,7 +138,7 @@ hz_barred() { # run stations: says who has the lock that this run may not take; 
 hz_sync() {
   sync "$@" 2>/dev/null || sync
 }
-hz_take() { # run marker generation id words stations, its own last
+hz_take() { # run marker generation id description control-hosts, this one last
   umask 022
   hz_own=$hz_state/run.$1
   # Each program takes about a millisecond, so there are few.
@@ -223,7 +228,7 @@ hz_later() {
     fi
   done
 }
-hz_lock() { # seq run marker generation id words stations
+hz_lock() { # seq run marker generation id description control-hosts
   hz_begin "$1"
   hz_no=$hz_why
   if hz_closed; then
@@ -246,7 +251,8 @@ hz_lock() { # seq run marker generation id words stations
   hz_registers
   hz_end "$1" 0
 }
-hz_hush() { # claim: removes what it said, if a secret went in
+# Removes the output of a step that got a secret.
+hz_hush() { # claim
   if [ -e "$1.secret" ]; then rm -f "$1".out* "$1".err*; fi
 }
 hz_release() { # directory for the record
@@ -303,7 +309,7 @@ hz_taken() { # generation: hz_v, who took its lock away
   if hz_generation; then hz_v="$hz_v; it is held by $hz_w"; fi
 }
 
-# --- the copy --------------------------------------------------------------------------------------------------------
+# --- the replica --------------------------------------------------------------------------------------------------------
 # The replica of the run's journal is in the generation, so that a run that has lost its lock cannot
 # write into a later replica. It has no answer and never stops a step. If a piece is missing, the
 # numbers of the lines show it, and hz_torn makes the next step report it.
@@ -322,7 +328,7 @@ hz_plan() { # run text
   { hz_put "$2" >"$hz_x.$$" && mv "$hz_x.$$" "$hz_x" || rm -f "$hz_x.$$"; } 2>/dev/null
 }
 
-# --- the register ---------------------------------------------------------------------------------------------------
+# --- system records ---------------------------------------------------------------------------------------------------
 # STATE/system.NAME says which node is active in a system, and what is owed. It begins with its
 # epoch. An older record never replaces a newer one.
 hz_inscribe() { # seq name epoch text

@@ -76,7 +76,7 @@ hz_tick() {
 # lives. The record keeps the output up to the end of the step. The daemon continues in a file
 # without a name, which is cut back to that size every two seconds. The daemon is neither delayed
 # nor ended by this, and this function ends with it.
-hz_held() { # somebody else has one of the files open; hz_o is where that was seen last
+hz_held() { # true if another process has one of the files open; hz_o is its descriptor
   for hz_x in 3 4; do
     if [ "$hz_o" -ef "/proc/self/fd/$hz_x" ]; then return 0; fi
   done

@@ -22,7 +22,7 @@ hz_claims() { # run
     if [ -f "$hz_d" ]; then hz_line "claim ${hz_d##*/} $(hz_into && hz_stands)"; fi
   done
 }
-hz_standing() { # seq run, empty: whoever holds the lock
+hz_standing() { # seq run, empty: the lock holder
   hz_begin "$1"
   if hz_closed; then
     hz_line "closed $hz_v"

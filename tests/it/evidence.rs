@@ -56,7 +56,7 @@ fn address(cluster: &TestCluster) {
 
 const ROWS: &[Row] = &[
     Row {
-        evidence: "looked at: every check of `inactive` is true",
+        evidence: "checked: every check of `inactive` is true",
         verdict: "takes over",
         args: PLANNED,
         site: "",
@@ -65,7 +65,7 @@ const ROWS: &[Row] = &[
         says: "proof a (again): inactive: checked",
     },
     Row {
-        evidence: "looked at: one check is false",
+        evidence: "checked: one check is false",
         verdict: "stops",
         args: PLANNED,
         site: "",
@@ -133,7 +133,7 @@ const ROWS: &[Row] = &[
         says: "a is off already, according to fence_test 1; it reported `on` on ",
     },
     Row {
-        evidence: "off already, never tested, and nobody confirms it",
+        evidence: "off already, never tested, and not confirmed",
         verdict: "refuses",
         args: &["failover", "--from", "a", "--to", "b", "--unplanned", "--yes"],
         site: DEVICE,
@@ -272,7 +272,7 @@ const ROWS: &[Row] = &[
         says: "a was fenced, but it shows a sign of life: 192.0.2.1 answers ping",
     },
     Row {
-        evidence: "fenced, but somebody else holds an address that is to move",
+        evidence: "fenced, but another machine holds an address that is to move",
         verdict: "stops",
         args: UNPLANNED,
         site: DEVICE,
@@ -303,7 +303,7 @@ const ROWS: &[Row] = &[
         says: "fence_test is not installed here",
     },
     Row {
-        evidence: "no fence device, nobody vouches",
+        evidence: "no fence device, and not attested",
         verdict: "refuses",
         args: UNPLANNED,
         site: "",
@@ -315,7 +315,7 @@ const ROWS: &[Row] = &[
         says: "it is treated as lost, and no fence device is known for it; attest that it is off with --attest a",
     },
     Row {
-        evidence: "attested: a person vouches, less than ten minutes ago",
+        evidence: "attested less than ten minutes ago",
         verdict: "takes over",
         args: ATTESTED,
         site: "",
@@ -414,7 +414,7 @@ const ROWS: &[Row] = &[
         says: "proof a (again): inactive: attested by an operator",
     },
     Row {
-        evidence: "attested, but it can be looked at, and is active",
+        evidence: "attested, but it can be checked, and is active",
         verdict: "refuses",
         args: VOUCHED,
         site: "",
