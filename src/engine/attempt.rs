@@ -107,7 +107,10 @@ impl Engine<'_> {
         result: StartResult,
         started_at: Duration,
     ) -> EngineResult<Attempt> {
-        self.share_record()?;
+        // Commands that start together keep the nodes busy, so the peers' records wait for the last one.
+        if !self.together.has_unread() {
+            self.share_record()?;
+        }
         let attempt = match result {
             StartResult::Running => {
                 self.silent.remove(node);
@@ -251,7 +254,7 @@ impl Engine<'_> {
                     Some(AttemptEnd::Exit(_)) if output_requests < OUTPUT_RETRIES => output_requests += 1,
                     Some(end) => return Ok(end),
                 },
-                StepProgress::Quiet => {}
+                StepProgress::Quiet => self.share_record()?,
             }
             match self.pending() {
                 Some(StopRequest::AfterStep) => {

@@ -79,7 +79,7 @@ impl<'a> Engine<'a> {
         }
         if let Some(last) = members.last().filter(|_| has_succeeded && members.len() == length) {
             // The retry of a parallel change may end before the others do.
-            self.peers.verified = (!self.together.may_be_running(false)).then(|| (self.clock.now(), Vec::new()));
+            self.peers.verified = (!self.together.has_unread()).then(|| (self.clock.now(), Vec::new()));
             self.look_ahead_on_peers(last, node);
         }
         Ok(first)

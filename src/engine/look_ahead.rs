@@ -175,6 +175,15 @@ impl<'a> Engine<'a> {
                     needed.iter_mut().skip(1).for_each(|look| look.3 = false);
                     looks.append(&mut needed);
                 }
+                // A last change with a condition may be skipped, and then the source's proof follows.
+                if let (Some(when), false, true) = (&step.when, has_gate, i + 1 == stage.steps.len())
+                    && plan.target.as_deref() != Some(node)
+                    && plan.stages.get(n + 1).is_some_and(|next| self.begins_target_activation(next))
+                {
+                    looks.push((step, when, LookPurpose::When, true));
+                    looks.extend(self.proof_looks(node, false));
+                    return looks;
+                }
                 let again = looks.len();
                 looks.extend(self.change_looks(step, node));
                 if let Some(look) = looks.get_mut(again) {

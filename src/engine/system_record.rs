@@ -4,8 +4,8 @@
 //! Invariant: in an exclusive system, the target's record names it as active, with the debts of the
 //! others, before it gets an exclusive resource. If the record cannot be written there, the run
 //! stops before that change.
-//! Invariant: the other nodes get the record as soon as that change has started, if they can be
-//! reached. If not, that is reported.
+//! Invariant: the other nodes get the record while that change runs or right after it, if they
+//! can be reached. If not, that is reported.
 //!
 //! The debts of a run must be known to the next operator, on any control host.
 

@@ -43,6 +43,11 @@ impl Together {
     pub(super) fn is_started(&self, step: &Step) -> bool {
         self.started.contains_key(&step.instance) || self.ended.contains_key(&step.instance)
     }
+    /// Whether the end of a command that was started together with others was not read yet.
+    pub(super) fn has_unread(&self) -> bool {
+        !self.started.is_empty()
+    }
+
     pub(super) fn is_finished(&self, step: &Step) -> bool {
         self.finished.contains(&step.instance)
     }
