@@ -15,6 +15,8 @@ services="mount --bind $dir/shared /srv/data; db start; wait_for db running; web
 stop="web stop; wait_for web stopped; db stop; wait_for db stopped"
 if [ "${TOGETHER-}" = true ]; then
   services="mount --bind $dir/shared /srv/data; db start & web start; wait; wait_for db running; wait_for web running"
+fi
+if [ "${STOP_TOGETHER-}" = true ]; then
   stop="web stop & db stop; wait; wait_for web stopped; wait_for db stopped"
 fi
 address="ip addr add $vip/24 brd + dev eth0; arping -q -U -c 3 -I eth0 $vip"

@@ -25,10 +25,10 @@ RTT = 0.020
 SMALL = 80
 TOOLS = {
     "lower bound": "the services' own commands",
-    "lower bound with-web": "the same, the address while the web server starts",
+    "lower bound with-web": "the same, independent steps at the same time",
     "script.sh": "shell script, one SSH connection",
     "hawiz": "hawiz",
-    "hawiz last": "hawiz, the address after the web server",
+    "hawiz last": "hawiz, the steps in the order of the lower bound",
     "hawiz wait": "hawiz, start commands that wait",
     "hawiz together": "hawiz, both services at the same time",
     "lower bound together": "the services' own commands, both at the same time",
@@ -67,6 +67,9 @@ class Service:
             return "first"
         return "with-web" if tool in ("hawiz", "hawiz wait", "lower bound with-web") else "last"
 
+    def stop_together(self, tool: str) -> str:
+        return "true" if self.address(tool) == "with-web" else together(tool)
+
     def command(self, tool: str, source: str, target: str) -> list[str]:
         hosts = [str(self.folder), self.way, source, target]
         if not tool.startswith("hawiz"):
@@ -74,7 +77,7 @@ class Service:
             return ["ip", "netns", "exec", "hzbench-op", str(HERE / script), *hosts, *(["unplanned"] if self.unplanned else [])]
         options = ["--from", source, "--to", target, "--yes", "--set", f"address={self.address(tool)}"]
         options += ["--set", f"start={'wait' if tool.endswith('wait') else 'return'}"]
-        options += ["--set", f"together={together(tool)}"]
+        options += ["--set", f"together={together(tool)}", "--set", f"stop_together={self.stop_together(tool)}"]
         if self.unplanned:
             answers = self.folder / f"answers.{source}.toml"
             answers.write_text(f'[gates]\n"fence/cut-the-power" = "{source}"\n"activate/take-over" = "yes"\n')
@@ -116,7 +119,7 @@ class Service:
         target = "b" if source == "a" else "a"
         if self.unplanned:
             self.hosts("power", source, "off")
-        environment = os.environ | {"ADDRESS": self.address(tool), "TOGETHER": together(tool)}
+        environment = os.environ | {"ADDRESS": self.address(tool), "TOGETHER": together(tool), "STOP_TOGETHER": self.stop_together(tool)}
         began = time.time()
         ran = subprocess.run(
             self.command(tool, source, target), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, env=environment, check=False

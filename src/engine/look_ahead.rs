@@ -189,8 +189,9 @@ impl<'a> Engine<'a> {
                 if let Some(look) = looks.get_mut(again) {
                     look.3 = !has_gate;
                 }
-                // The changes that start with it are checked whatever its own check says.
-                let beside = stage.steps[i + 1..].iter().take_while(|s| s.with_previous && s.when.is_none());
+                // The changes that start with it or right after it are checked whatever its own check says.
+                let beside =
+                    stage.steps[i + 1..].iter().take_while(|s| (s.with_previous || s.chain) && s.when.is_none());
                 let beside = beside.flat_map(|s| self.change_looks(s, node));
                 looks.extend(beside.map(|(step, look, purpose, _)| (step, look, purpose, false)));
                 return looks;

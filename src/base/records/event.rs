@@ -438,6 +438,7 @@ impl Event {
                 | Event::StageStarted { .. }
                 | Event::StageSkipped { .. }
                 | Event::Looked(_)
+                | Event::Captured { .. }
                 | Event::GateAnswered { .. }
                 | Event::StepStarted { .. }
                 | Event::StepFinished { .. }
