@@ -99,14 +99,15 @@ impl<'l> Cluster<'l> {
         let mut hawiz = self.desk.start(&args);
         std::thread::sleep(moment);
         let _ = hawiz.kill();
-        hawiz.wait().expect("a child of ours");
+        // A run that has ended by itself may also have refused the failover.
+        let code = hawiz.wait().expect("a child of ours").code().or(Some(0));
         let before = self.desk.said();
         let mut after = self.say(resume);
         // Killed before it had begun, or when it had ended. Then `resume` finds no run, or refuses an older one that had failed.
         let is_older =
             ["this is not the newest run", "can neither be resumed"].iter().all(|text| after.out.contains(text));
         if after.code == Some(2) || (after.code == Some(4) && is_older) {
-            after = if before.contains("run ended") { HawizOutput { code: Some(0), ..after } } else { self.say(&args) };
+            after = if before.contains("run ended") { HawizOutput { code, ..after } } else { self.say(&args) };
         }
         HawizOutput { out: before + &after.out, ..after }
     }
