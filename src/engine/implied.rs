@@ -1,7 +1,7 @@
 //! Steps that an earlier change makes unnecessary (`implied-by`).
 //!
-//! Invariant: only a command counts that this invocation has seen succeed. A change that was already done, whose end was learnt
-//! later, or whose verification failed implies nothing.
+//! Invariant: only a command counts that this invocation has seen succeed. A change that was already done, whose exit code is not
+//! known, or whose verification failed implies nothing.
 
 use super::Engine;
 use super::gate::MAX_ANSWER_AGE;
