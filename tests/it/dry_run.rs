@@ -10,7 +10,7 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const ODD: &[u8] = b" two  spaces, 'single', \"double\", $HOME `id` \\ back * ?\n second line \t\xff\xfe%s {x} ";
 
@@ -270,12 +270,6 @@ fn keys(rng: &mut Rng) -> Vec<u8> {
     (0..=rng.below(6)).flat_map(|_| ALL[rng.below(ALL.len() as u64) as usize].to_vec()).collect()
 }
 
-/// Its copy of the run's record has the run's end.
-fn replica_has_run_end(cluster: &TestCluster, node: &str) -> bool {
-    let ends = |content: &[u8]| String::from_utf8_lossy(content).contains("\"type\":\"run-finished\"");
-    cluster.snapshot(node).iter().any(|(path, content)| path.ends_with("journal") && ends(content))
-}
-
 #[test]
 fn nothing_that_is_typed_makes_a_dry_run_change_anything() {
     let mut rng = Rng::new("keys in a dry run");
@@ -286,12 +280,7 @@ fn nothing_that_is_typed_makes_a_dry_run_change_anything() {
         // With a past: state of nodes and of hawiz that must stay as it is.
         cluster.hawiz(&["activate", "--on", "b", "--yes"]).exits_with(0);
         std::fs::remove_file(cluster.dir.join("w/b/active")).expect("it was active");
-        // Nobody waits for a run's last words to reach its nodes; here they must not come in the middle.
-        let begun = Instant::now();
-        while !["state/a", "state/b"].iter().all(|node| replica_has_run_end(&cluster, node)) {
-            assert!(begun.elapsed() < Duration::from_secs(20), "the nodes have no copy of the run's end");
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        cluster.wait_until_idle();
         cluster
     };
     in_parallel(seeds, 4, made, |cluster, seed| {
@@ -312,7 +301,8 @@ fn nothing_that_is_typed_makes_a_dry_run_change_anything() {
                 Vec::<PathBuf>::new(),
                 "seed {seed}: changed"
             );
-            assert_eq!(was.len(), is.len(), "seed {seed}: something is gone");
+            let gone: Vec<&PathBuf> = was.keys().filter(|path| !is.contains_key(*path)).collect();
+            assert!(gone.is_empty(), "seed {seed}: gone: {gone:?}");
         }
     });
 }

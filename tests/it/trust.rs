@@ -109,6 +109,7 @@ fn whatever_the_umask_nobody_else_can_write_what_hawiz_writes() {
         });
     }
     assert!(command.stdout(Stdio::null()).status().expect("it starts").success());
+    cluster.wait_until_idle();
     let mut files = 0;
     for below in ["here", "state"] {
         for path in cluster.snapshot(below).keys().filter(|p| !p.is_symlink()) {

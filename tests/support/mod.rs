@@ -190,8 +190,8 @@ impl TestCluster {
         }
         all
     }
-    /// Waits for what a killed hawiz has left running on the nodes: it would go on writing into the next trial.
-    fn wait_until_idle(&self) {
+    /// Waits until no process of this cluster is left. Sessions and supervisors write for a moment after hawiz has ended.
+    pub fn wait_until_idle(&self) {
         let home = format!("HOME={}/home", self.dir.display()).into_bytes();
         let of_this_world = |entry: &fs::DirEntry| {
             let environ = fs::read(entry.path().join("environ")).unwrap_or_default();
