@@ -76,7 +76,7 @@ hz_tick() {
 # lives. The record keeps the output up to the end of the step. The daemon continues in a file
 # without a name, which is cut back to that size every two seconds. The daemon is neither delayed
 # nor ended by this, and this function ends with it.
-hz_held() { # true if another process has one of the files open; hz_o is its descriptor
+hz_held() { # true if another process can write to one of the files; hz_o is its descriptor
   for hz_x in 3 4; do
     if [ "$hz_o" -ef "/proc/self/fd/$hz_x" ]; then return 0; fi
   done
@@ -86,7 +86,11 @@ hz_held() { # true if another process has one of the files open; hz_o is its des
     for hz_o in "$hz_x"/fd/[0-9]; do
       # Most descriptors are pipes and sockets, and this test costs a quarter of the next one.
       [ -f "$hz_o" ] || continue
-      if [ "$hz_o" -ef /proc/self/fd/3 ] || [ "$hz_o" -ef /proc/self/fd/4 ]; then return 0; fi
+      [ "$hz_o" -ef /proc/self/fd/3 ] || [ "$hz_o" -ef /proc/self/fd/4 ] || continue
+      # The session that passes the output on only reads it: its flags end with 0.
+      hz_y=
+      { read -r hz_y && read -r hz_y; } <"$hz_x/fdinfo/${hz_o##*/}"
+      case $hz_y in *0) ;; *) return 0 ;; esac
     done
   done
   hz_o=

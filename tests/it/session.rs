@@ -484,6 +484,31 @@ fn a_step_ends_with_its_own_process_whatever_holds_its_output() {
 }
 
 #[test]
+fn a_process_that_only_reads_the_output_does_not_keep_the_supervisor() {
+    for_each_shell(|w| {
+        let (mut fleet, hello) = w.locked();
+        let text = r#"exec 4>&1; file=$(ls -l /proc/self/fd/3 3>&4); exec 4>&-
+            { sleep 60 <&5 & } 5<"${file##*-> }" >/dev/null 2>&1; echo $!"#;
+        let ended = run(&mut fleet, &claim(&hello.boot, "reads", 1), &sent(text));
+        let reader = String::from_utf8_lossy(&ended.out).trim().to_string();
+        let group_of = |pid: &str| {
+            let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+            let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+            (fields[0] != "Z").then(|| fields[2].to_string())
+        };
+        let group = Some(group_of(&reader).expect("it reads"));
+        wait_until("the end of the supervisor", || {
+            let mut pids = std::fs::read_dir("/proc").ok()?.flatten().flat_map(|entry| entry.file_name().into_string());
+            pids.all(|pid| pid == reader || group_of(&pid) != group).then_some(())
+        });
+        let input = std::fs::read_link(format!("/proc/{reader}/fd/0")).expect("it still reads");
+        assert!(input.extension().is_some_and(|e| e == "out"), "{}: {}", w.shell, input.display());
+        let pid = rustix::process::Pid::from_raw(reader.parse().expect("a pid")).expect("not 0");
+        kill_process(pid, Signal::KILL).expect("it lives on");
+    });
+}
+
+#[test]
 fn what_a_daemon_writes_after_its_step_is_not_kept_and_the_daemon_goes_on() {
     for_each_shell(|w| {
         let (mut fleet, hello) = w.locked();
