@@ -7,6 +7,7 @@
 
 use super::gate::GateState;
 use super::look::final_codes;
+use super::proof::is_proven_by;
 use super::together::group;
 use super::{Engine, LookRequest};
 use crate::node_client::NextLook;
@@ -46,7 +47,7 @@ impl<'a> Engine<'a> {
                 let mut next = self.next_looks(node, self.plan.stages[self.position.stage].steps.len() - later.len());
                 // The proof uses the answers that it has already.
                 next.retain(|(_, look, purpose, _)| {
-                    *purpose != LookPurpose::Proof || !looks.iter().any(|(_, known, ..)| known == look)
+                    *purpose != LookPurpose::Proof || !looks.iter().any(|(_, known, ..)| is_proven_by(look, known))
                 });
                 looks.extend(next);
             }
@@ -82,10 +83,7 @@ impl<'a> Engine<'a> {
         let plan = self.plan;
         let later = self.steps_from(step).get(1..).unwrap_or_default();
         // Other commands may return before they have their effect. A change with `when` may be skipped.
-        if step.chain
-            && later.iter().all(|next| next.when.is_some())
-            && plan.stages.get(self.position.stage + 1).is_some_and(|next| self.begins_target_activation(next))
-        {
+        if step.chain && later.iter().all(|next| next.when.is_some()) && self.precedes_activation(self.position.stage) {
             return self.look_ahead_on_target();
         }
         if !group(later).any(|next| next.exclusive) || plan.target.as_deref() != Some(node) {
@@ -178,7 +176,7 @@ impl<'a> Engine<'a> {
                 // A last change with a condition may be skipped, and then the source's proof follows.
                 if let (Some(when), false, true) = (&step.when, has_gate, i + 1 == stage.steps.len())
                     && plan.target.as_deref() != Some(node)
-                    && plan.stages.get(n + 1).is_some_and(|next| self.begins_target_activation(next))
+                    && self.precedes_activation(n)
                 {
                     looks.push((step, when, LookPurpose::When, true));
                     looks.extend(self.proof_looks(node, false));
@@ -215,6 +213,11 @@ impl<'a> Engine<'a> {
         }
         let when = step.when.iter().map(|look| (step, look, LookPurpose::When, true));
         when.chain(change.done.iter().map(|look| (step, look, LookPurpose::Before, true))).collect()
+    }
+
+    /// Whether the target's activation begins after the stage with this number.
+    fn precedes_activation(&self, stage: usize) -> bool {
+        self.plan.stages.get(stage + 1).is_some_and(|next| self.begins_target_activation(next))
     }
 
     /// Whether the target's activation begins with this stage, so that the source must be proven

@@ -52,6 +52,8 @@ until [ "$(ask "$(address b)" "GET late")" = 1 ]; do sleep 0.1; done
 say "planned failover: a client that waits gets an error or an answer, and no answer is lost"
 REDISCLI_AUTH=$password VALKEYCLI_AUTH=$password "$tool-cli" -h "$vip" SUBSCRIBE news >"$dir/listener" 2>&1 &
 while_writing hz failover --from a --to b --yes
+# The check after `ip-del` was also the proof: it ends with 0, and `ip-present` would end with 1.
+"$hawiz" --site "$dir/hawiz.toml" show --output json | grep '/no-address@a"' | grep -q '"purpose":"proof","answer":"yes","code":0'
 until grep -q closed "$dir/listener"; do sleep 0.1; done
 hz status
 ask "$vip" "SMEMBERS written" | nothing_is_lost

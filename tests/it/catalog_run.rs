@@ -1084,6 +1084,42 @@ dead 4
     }
 }
 
+#[test]
+fn an_address_that_is_announced_in_the_background_is_refused_for_the_same_reasons() {
+    if Command::new("ip").arg("-V").output().is_err() {
+        return println!("skipped: no ip here");
+    }
+    for shell in shells() {
+        let w = ScriptDir::new(shell);
+        let add = recipe("ip-add = { address = '10.8.0.1', prefix = 24, dev = 'd1', announce = 'background' }");
+        let script = write_recipe(&w, "add", &add)
+            + r#"
+try() { add_run 2>"$DIR/said"; echo "$? $(grep -v 'not announced' "$DIR/said")"; }
+try
+ip link add d0 type veth peer name d1 || { echo NO-LINK; exit; }
+try
+ip link set d0 up; ip link set d1 up; ip addr add 10.8.0.1/32 dev d0
+try
+ip addr del 10.8.0.1/32 dev d0; ip addr add 10.8.0.10/24 dev d1
+try; add_done
+try
+"#;
+        let Some(out) = run_in_namespaces("-rn", &w, &script) else { return };
+        if out.contains("NO-LINK") {
+            return println!("skipped: no links in a network of its own: {out}");
+        }
+        let want = [
+            "125 there is no interface d1",
+            "125 d1 is down: nobody can reach an address there (ip link set d1 up)",
+            "125 10.8.0.1 is on another interface of this node: d0",
+            "0 ",
+            "10.8.0.1/24 is on d1",
+            "125 10.8.0.1 is on d1 already",
+        ];
+        assert_eq!(out.lines().collect::<Vec<_>>(), want, "{shell:?}");
+    }
+}
+
 /// What was mounted is mounted again, not what /etc/fstab says; what others mounted stays.
 #[test]
 fn the_same_is_mounted_again() {

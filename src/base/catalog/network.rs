@@ -10,7 +10,7 @@
 
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver, Recipe, RecipeUndo};
-use crate::shell::{Value, Word};
+use crate::shell::{ShellCommand, Value, Word};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -125,7 +125,7 @@ pub(super) fn interface(p: &Interface, fill: &dyn ParamResolver) -> Result<Value
 }
 
 const ADD_4: &str = "
-address_may_come @address@ @dev@
+MAY_COME @address@ @dev@
 ip addr add @address@/@prefix@BRD dev @dev@LABEL
 ";
 const ADD_6: &str = "
@@ -169,6 +169,8 @@ pub(super) fn add(p: &Add, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     // Networks of one or two addresses have no broadcast address.
     let brd = if bits.is_some_and(|n| n >= 31) { "" } else { " brd +" };
     let mut v4 = ADD_4.replace("BRD", brd).replace("LABEL", if has_label { " label @label@" } else { "" });
+    // The other forms keep the slower check, because answers files have their digests.
+    v4 = v4.replacen("MAY_COME", if in_background { "address_may_come_4" } else { "address_may_come" }, 1);
     let v6 = ADD_6.replace("ANNOUNCE", if announce { ANNOUNCE_6 } else { "" });
     if announce {
         v4 += if in_background { "announce_in_background @address@ @dev@\n" } else { ANNOUNCE_4 };
@@ -211,9 +213,34 @@ pub(super) fn del(p: &Del, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     })
 }
 
+/// Whether the first command is the check of `ip-del`, and the second one `ip-present` for the same address on any interface. Both read
+/// the same list, so the second one is false if the first one is true.
+pub fn is_opposite(gone: &ShellCommand, present: &ShellCommand) -> bool {
+    let text = gone.text.to_display();
+    text.contains("address_gone ")
+        && text.replace("address_gone ", "address_on ") == present.text.to_display()
+        && (&gone.binds, &gone.wants) == (&present.binds, &present.wants)
+}
+
 /// Checks from one node whether another one answers at its own address. An answer is a sign of life. No answer proves nothing,
 /// so only exit code 0 counts. ping sends an ARP or ND request first.
 pub fn sign_of_life(address: &Word) -> Value {
     let address = String::from_utf8_lossy(&address.quoted()).into_owned();
     Value::from(format!("ping -c 1 -W 1 {address} >/dev/null 2>&1 && echo {address} answers ping"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_same_address_on_any_interface_is_the_opposite_of_a_removed_one() {
+        let command = |text: &str| ShellCommand { text: text.into(), ..ShellCommand::default() };
+        let gone = command("address_gone 10.0.0.7");
+        assert!(is_opposite(&gone, &command("address_on 10.0.0.7")));
+        for other in ["address_on 10.0.0.70", "address_on 10.0.0.7 eth0", "address_gone 10.0.0.7", "mounted /srv"] {
+            assert!(!is_opposite(&gone, &command(other)), "{other}");
+        }
+        assert!(!is_opposite(&command("mounted /srv"), &command("mounted /srv")));
+    }
 }

@@ -167,6 +167,13 @@ address_may_come() {
   done
   if [ "$_r" != 0 ]; then printf '%s\n' "$_why" >&2; exit 125; fi
 }
+address_may_come_4() {
+  # ADDRESS DEV: the same for IPv4, with one call of `ip` if the link is up and
+  # no interface has the address. Clients wait for this
+  _l=$(printf 'addr show to %s/32\nlink show dev %s\n' "$1" "$2" | ip -o -batch - 2>/dev/null) || _l=
+  case $_l in *' inet '* | *NO-CARRIER*) ;; *,UP,LOWER_UP[,\>]*) return 0 ;; esac
+  address_may_come "$1" "$2"
+}
 address_settled() {
   # ADDRESS/PREFIX DEV: waits until IPv6 has looked for duplicates; removes it
   # again when another node has it
