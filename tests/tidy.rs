@@ -227,7 +227,7 @@ fn the_core_does_no_input_or_output() {
 #[test]
 fn a_foreign_crate_is_used_in_one_place() {
     let crates: [(&str, &[&str]); 6] = [
-        ("clap", &["src/cli.rs", "src/commands/mod.rs"]),
+        ("clap", &["src/cli/", "src/commands/mod.rs"]),
         ("dialoguer", &["src/prompt/"]),
         ("indicatif", &["src/ui/term/", "src/ui/waiting.rs"]),
         ("duct", &["src/transport/", "src/secrets/"]),
@@ -252,7 +252,7 @@ fn only_commands_know_about_a_dry_run() {
     let found = offenders(
         &["src"],
         &["dry_run:", "dryrun:", "dry_run ==", "if dry", "interactive:"],
-        &["src/commands", "src/runner", "src/load", "src/cli.rs"],
+        &["src/commands", "src/runner", "src/load", "src/cli/"],
     );
     assert_none(found, "a dry run prints the plan; the engine has no flag for it");
 }

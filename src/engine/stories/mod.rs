@@ -9,16 +9,18 @@ mod chain;
 mod failover;
 mod fake_cluster;
 mod passthrough;
+mod plans;
 mod power_cut;
 mod preflight;
+mod proof;
 mod resume;
 mod secrets;
 mod stop;
 mod story;
 mod undo;
+mod unknown_end;
 mod yes_flag;
 
-use crate::node_client::ClaimStatus;
 use crate::plan::{Gate, Location, LookAnswer, OnFailure, StepKind, TrueOn};
 use crate::problem::Exit;
 use crate::question::{Answer, Choice};
@@ -300,142 +302,6 @@ stories! {
     a_run_stopped_at_a_gate_checks_and_asks_again_when_resumed: two_step_plan(), |s| {
         let mut s = s.fact("ready");
         s.run_with_operator(&[Answer::Again, Answer::Yes]);
-        s
-    };
-    a_deadline_with_an_operator_is_extended: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Slow(310)]);
-        s.run_with_operator(&[Answer::Yes, choose(Choice::Extend)]);
-        s
-    };
-    a_deadline_that_is_extended_again_says_how_long_it_runs_all_in_all: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Slow(700)]);
-        s.run_with_operator(&[Answer::Yes, choose(Choice::Extend), choose(Choice::Extend)]);
-        s
-    };
-    a_deadline_with_an_operator_is_ended_and_checked: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Slow(900)]);
-        s.run_with_operator(&[Answer::Yes, choose(Choice::Kill)]);
-        s
-    };
-    a_deadline_with_an_operator_is_left_running_and_locked: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Slow(900)]);
-        s.run_with_operator(&[Answer::Yes, Answer::Quit]);
-        s
-    };
-    a_deadline_asked_again_after_being_stopped_asks_at_once: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Slow(900)]);
-        s.run_with_operator(&[Answer::Yes, Answer::Again, Answer::Quit]);
-        s
-    };
-    a_deadline_without_an_operator_is_ended_and_checked: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Slow(900)]);
-        s.runbook();
-        s
-    };
-    what_does_not_end_is_unknown_and_keeps_its_lock: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Stubborn(900)]);
-        s.runbook();
-        s
-    };
-    ended_with_a_zero_and_nothing_to_check_is_unknown: plain(vec![change_without_check("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Polite(900)]);
-        s.runbook();
-        s
-    };
-    a_lost_link_and_it_was_done: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Done(0), true)]);
-        s.runbook();
-        s
-    };
-    a_lost_link_and_it_still_runs: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Running, true)]);
-        s.runbook();
-        s
-    };
-    a_lost_link_and_it_never_began: plain(vec![change("x", "a").tries(2)]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Never, false)]);
-        s.runbook();
-        s
-    };
-    a_node_that_cannot_be_asked_leaves_the_step_unknown: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.on("a$ make x", Trigger::Down("a"));
-        s.runbook();
-        s
-    };
-    an_unknown_end_is_settled_by_the_check: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Unknown("its record is gone".into()), true)]);
-        s.runbook();
-        s
-    };
-    an_unknown_end_that_is_not_so_fails: plain(vec![change("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Unknown("its record is gone".into()), false)]);
-        s.runbook();
-        s
-    };
-    an_unknown_end_without_check_or_operator_is_seven: plain(vec![change_without_check("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Unknown("its record is gone".into()), true)]);
-        s.runbook();
-        s
-    };
-    an_unknown_end_without_a_check_is_decided_by_an_operator: plain(vec![change_without_check("x", "a").verify("is served")]), |s| {
-        let mut s = s.fact("served").acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Unknown("its record is gone".into()), true)]);
-        s.run_with_operator(&[Answer::Yes, choose(Choice::Happened)]);
-        s
-    };
-    an_unknown_end_that_did_not_happen_is_a_failure: plain(vec![change_without_check("x", "a")]), |s| {
-        let mut s = s.acts("make x", &[CommandBehaviour::Lost(ClaimStatus::Unknown("its record is gone".into()), false)]);
-        s.run_with_operator(&[Answer::Yes, choose(Choice::DidNot), retry()]);
-        s
-    };
-    a_peer_that_is_active_refuses: exclusive(two_step_plan()), |s| {
-        let mut s = s.fact("ready").no_fact("quiet").fact("a: quiet");
-        s.run_with_operator(&[]);
-        s
-    };
-    a_peer_that_cannot_be_told_refuses: exclusive(two_step_plan()), |s| {
-        let mut s = s.fact("ready").looks("b: is quiet", &[(127, "no ss here")]);
-        s.run_with_operator(&[]);
-        s
-    };
-    an_attested_peer_lets_it_begin: exclusive(two_step_plan()), |s| {
-        let mut s = s.fact("ready");
-        s.cluster().down.insert("b".into());
-        s.run_with_operator(&[Answer::Yes, Answer::Yes]);
-        s
-    };
-    an_unreachable_peer_without_an_operator_refuses: exclusive(two_step_plan()), |s| {
-        let mut s = s.fact("ready");
-        s.cluster().down.insert("b".into());
-        s.runbook();
-        s
-    };
-    an_attestation_by_flag_serves_a_runbook: exclusive(two_step_plan()), |s| {
-        let mut s = s.fact("ready").looks("find out whether it lives", &[(1, "")]);
-        s.cluster().down.insert("b".into());
-        s.settings.attest.push("b".into());
-        s.runbook();
-        s
-    };
-    a_sign_of_life_beats_an_attestation: exclusive(two_step_plan()), |s| {
-        let mut s = s.fact("ready");
-        s.cluster().down.insert("b".into());
-        s.cluster().alive = Some("10.0.0.1 says `SSH-2.0`");
-        s.settings.attest.push("b".into());
-        s.run_with_operator(&[Answer::Yes]);
-        s
-    };
-    the_proof_is_taken_again_right_before_an_exclusive_change: exclusive(plain(vec![change("x", "a"), change("vip", "a").exclusive()])), |s| {
-        s.run_with_operator(&[Answer::Yes]);
-        s
-    };
-    a_peer_that_woke_up_stops_the_exclusive_change: exclusive(plain(vec![change("x", "a"), change("vip", "a").exclusive()])), |s| {
-        let mut s = s.on("[done] x", Trigger::NoFact("quiet"));
-        s.run_with_operator(&[Answer::Yes]);
-        s
-    };
-    a_peer_that_went_away_meanwhile_can_be_attested: exclusive(plain(vec![change("x", "a"), change("vip", "a").exclusive()])), |s| {
-        let mut s = s.on("[done] x", Trigger::Down("b"));
-        s.run_with_operator(&[Answer::Yes, Answer::Yes]);
         s
     };
     a_role_is_found_once_and_its_node_locked_at_its_turn: {

@@ -2,55 +2,19 @@
 //!
 //! Invariant: flags and subcommands keep their names, because scripts use them.
 
-use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
+mod help;
+
+pub use help::{command, grouped_command};
+
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use std::ffi::OsString;
 use std::path::PathBuf;
-
-const MAIN_EXAMPLES: &str = "\
-Examples:
-  hawiz demo                 try it, on two nodes that are folders of this machine
-  hawiz init                 write the files for a system of your own
-  hawiz failover --dryrun    show each command of a failover; change nothing
-  hawiz explain 6            explain an exit code; also terms, checks and changes";
-
-const FAILOVER_EXAMPLES: &str = "\
-Examples:
-  hawiz failover --dryrun                  show each command; change nothing
-  hawiz failover --to beta                 planned: alpha gives up, beta takes over
-  hawiz failover --from alpha --unplanned  alpha is lost: it is switched off first
-  hawiz failover --yes --comment 'patch'   without plain questions";
-
-const DEMO_EXAMPLES: &str = "\
-Examples:
-  hawiz demo                            a tour of five minutes
-  hawiz demo failover                   any command of hawiz, on the demo
-  hawiz demo power off alpha            cut the power of a node
-  hawiz demo shell alpha                a shell on a node
-  hawiz demo reset                      begin anew";
-
-const INIT_EXAMPLES: &str = "\
-Examples:
-  hawiz init                            ask for everything
-  hawiz init postgres                   for a playbook of hawiz
-  hawiz init service --node web1=192.0.2.11 --node web2=192.0.2.12 \\
-    --set units=nginx --set vip=192.0.2.10 --set prefix=24 --set dev=eth0";
-
-const RESUME_EXAMPLES: &str = "\
-Examples:
-  hawiz resume --dryrun                 show what is left to do; change nothing
-  hawiz resume                          continue the newest run of this site
-  hawiz resume 2026                     a run by the beginning of its id";
-
-const ROLLBACK_EXAMPLES: &str = "\
-Examples:
-  hawiz rollback --dryrun               show what would be undone; change nothing
-  hawiz rollback                        undo the newest run of this site that changed something";
 
 #[derive(Debug, Parser)]
 #[command(name = "hawiz", version, about = "Interactive failover wizard: it checks the nodes, shows each change, asks, does it, and checks again", long_about = None)]
 #[command(propagate_version = true, max_term_width = 100)]
 #[command(after_help = "`hawiz COMMAND --help` shows all options of a command, and examples.")]
-#[command(after_long_help = MAIN_EXAMPLES)]
+#[command(after_long_help = help::MAIN_EXAMPLES)]
 pub struct Cli {
     #[command(subcommand)]
     pub command: Command,
@@ -58,84 +22,10 @@ pub struct Cli {
     pub common: GlobalArgs,
 }
 
-/// The commands as `hawiz --help` lists them. One that is missing here is listed at the end.
-const GROUPS: [(&str, &[&str]); 5] = [
-    ("First steps", &["demo", "init"]),
-    ("Move the active node", &["failover", "activate", "deactivate", "setup", "run"]),
-    ("Check; nothing is changed", &["status", "nodes", "check", "plan"]),
-    ("Runs", &["resume", "rollback", "settle", "unlock", "runs", "show", "report"]),
-    ("Files and help", &["validate", "playbooks", "explain", "schema", "completions"]),
-];
-
-/// Flags that several commands share have a general description. Here are the commands for which a shorter one is true.
-const OWN_HELP: [(&str, &str, &str); 8] = [
-    ("activate", "on", "Node that becomes active [default: this machine]"),
-    ("deactivate", "on", "Node that becomes inactive [default: this machine]"),
-    ("setup", "on", "Node to prepare [default: this machine]"),
-    ("failover", "to", "Node that becomes active [default: the only other one, or the best standby]"),
-    ("failover", "from", "Node that is active now [default: found by checking all nodes]"),
-    ("failover", "unplanned", "The active node is lost: cut its power, or attest that it is off"),
-    (
-        "failover",
-        "ask_each_stage",
-        "Ask about each stage when it begins, while the service may be down [default: ask everything first]",
-    ),
-    (
-        "rollback",
-        "yes",
-        "Answer yes to the question whether to undo; typed words and manual steps still need an answer",
-    ),
-];
-/// Flags that a command accepts, but that are of no use there.
-const USELESS: [(&str, &str); 7] = [
-    ("failover", "on"),
-    ("activate", "ask_each_stage"),
-    ("deactivate", "ask_each_stage"),
-    ("setup", "ask_each_stage"),
-    ("rollback", "ask_each_stage"),
-    ("settle", "ask_each_stage"),
-    ("status", "on"),
-];
-
-/// The command line, with the help that is true for each command.
-pub fn command() -> clap::Command {
-    let command = OWN_HELP.iter().fold(Cli::command(), |command, (name, flag, help)| {
-        command.mut_subcommand(*name, |c| c.mut_arg(*flag, |a| a.help(*help)))
-    });
-    USELESS
-        .iter()
-        .fold(command, |command, (name, flag)| command.mut_subcommand(*name, |c| c.mut_arg(*flag, |a| a.hide(true))))
-}
-
-/// The same with the commands in groups.
-pub fn grouped_command() -> clap::Command {
-    let command = command();
-    let visible: Vec<&clap::Command> = command.get_subcommands().filter(|c| !c.is_hide_set()).collect();
-    // The first part of a description is enough here; `hawiz COMMAND --help` has all of it.
-    let line = |c: &&clap::Command| {
-        let about = c.get_about().map(ToString::to_string).unwrap_or_default();
-        format!("  {:<12} {}\n", c.get_name(), about.split([';', ':']).next().unwrap_or_default())
-    };
-    let group = |title: &str, commands: Vec<&&clap::Command>| match commands.is_empty() {
-        true => String::new(),
-        false => format!("{title}:\n{}\n", commands.into_iter().map(line).collect::<String>()),
-    };
-    let mut list = String::new();
-    for (title, names) in GROUPS {
-        let named = names.iter().filter_map(|name| visible.iter().find(|c| c.get_name() == *name));
-        list += &group(title, named.collect());
-    }
-    let is_listed = |c: &&&clap::Command| GROUPS.iter().any(|(_, names)| names.contains(&c.get_name()));
-    list += &group("More", visible.iter().filter(|c| !is_listed(c)).collect());
-    let template =
-        format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{list}Options:\n{{options}}{{after-help}}");
-    command.help_template(template)
-}
-
 /// Whether this is the name of a command.
 #[cfg(test)]
 pub fn is_command(word: &str) -> bool {
-    Cli::command().find_subcommand(word).is_some()
+    command().find_subcommand(word).is_some()
 }
 
 /// Flags that every command understands.
@@ -210,7 +100,7 @@ pub enum ReportFormatArg {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Try hawiz on two nodes that are folders of this machine; needs neither root nor a network
-    #[command(after_long_help = DEMO_EXAMPLES)]
+    #[command(after_long_help = help::DEMO_EXAMPLES)]
     Demo {
         /// Folder of the demo [default: ~/hawiz-demo]
         #[arg(long, value_name = "DIR")]
@@ -223,14 +113,14 @@ pub enum Command {
         command: Vec<OsString>,
     },
     /// Write the files for a new system; asks what should fail over, and replaces no file
-    #[command(after_long_help = INIT_EXAMPLES)]
+    #[command(after_long_help = help::INIT_EXAMPLES)]
     Init(InitArgs),
     /// Make a node the active one
     Activate(RunArgs),
     /// Make a node inactive
     Deactivate(RunArgs),
     /// Deactivate the active node and activate another one, in one run
-    #[command(visible_alias = "switchover", after_long_help = FAILOVER_EXAMPLES)]
+    #[command(visible_alias = "switchover", after_long_help = help::FAILOVER_EXAMPLES)]
     Failover {
         #[command(flatten)]
         roles: FailoverArgs,
@@ -274,7 +164,7 @@ pub enum Command {
     /// Check the connection to each node and say how to fix it
     Nodes(WaitArgs),
     /// Continue a run that stopped
-    #[command(after_long_help = RESUME_EXAMPLES)]
+    #[command(after_long_help = help::RESUME_EXAMPLES)]
     Resume {
         /// Id of the run, or its beginning [default: the newest run of this site that can be resumed]
         run: Option<String>,
@@ -294,7 +184,7 @@ pub enum Command {
         answers: Option<PathBuf>,
     },
     /// Undo what a run changed, the last change first
-    #[command(visible_alias = "undo", after_long_help = ROLLBACK_EXAMPLES)]
+    #[command(visible_alias = "undo", after_long_help = help::ROLLBACK_EXAMPLES)]
     Rollback {
         /// Id of the run, or its beginning [default: the newest run of this site that changed something]
         run: Option<String>,
@@ -496,20 +386,4 @@ pub struct RunArgs {
     /// Reason for this run, kept in the journal
     #[arg(long, value_name = "TEXT", hide_short_help = true)]
     pub comment: Option<String>,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_list_of_commands_is_complete_and_fits_80_columns() {
-        let help = grouped_command().render_help().to_string();
-        for command in Cli::command().get_subcommands().filter(|c| !c.is_hide_set()) {
-            let line = help.lines().filter(|line| line.starts_with(&format!("  {} ", command.get_name())));
-            let lines: Vec<&str> = line.collect();
-            assert_eq!(lines.len(), 1, "{}", command.get_name());
-            assert!(lines[0].chars().count() <= 80, "{}", lines[0]);
-        }
-    }
 }

@@ -1,0 +1,134 @@
+//! The parts of `--help` that the types do not give: examples, groups of commands, and texts for one command.
+
+use super::Cli;
+use clap::CommandFactory;
+
+pub(super) const MAIN_EXAMPLES: &str = "\
+Examples:
+  hawiz demo                 try it, on two nodes that are folders of this machine
+  hawiz init                 write the files for a system of your own
+  hawiz failover --dryrun    show each command of a failover; change nothing
+  hawiz explain 6            explain an exit code; also terms, checks and changes";
+
+pub(super) const FAILOVER_EXAMPLES: &str = "\
+Examples:
+  hawiz failover --dryrun                  show each command; change nothing
+  hawiz failover --to beta                 planned: alpha gives up, beta takes over
+  hawiz failover --from alpha --unplanned  alpha is lost: it is switched off first
+  hawiz failover --yes --comment 'patch'   without plain questions";
+
+pub(super) const DEMO_EXAMPLES: &str = "\
+Examples:
+  hawiz demo                            a tour of five minutes
+  hawiz demo failover                   any command of hawiz, on the demo
+  hawiz demo power off alpha            cut the power of a node
+  hawiz demo shell alpha                a shell on a node
+  hawiz demo reset                      begin anew";
+
+pub(super) const INIT_EXAMPLES: &str = "\
+Examples:
+  hawiz init                            ask for everything
+  hawiz init postgres                   for a playbook of hawiz
+  hawiz init service --node web1=192.0.2.11 --node web2=192.0.2.12 \\
+    --set units=nginx --set vip=192.0.2.10 --set prefix=24 --set dev=eth0";
+
+pub(super) const RESUME_EXAMPLES: &str = "\
+Examples:
+  hawiz resume --dryrun                 show what is left to do; change nothing
+  hawiz resume                          continue the newest run of this site
+  hawiz resume 2026                     a run by the beginning of its id";
+
+pub(super) const ROLLBACK_EXAMPLES: &str = "\
+Examples:
+  hawiz rollback --dryrun               show what would be undone; change nothing
+  hawiz rollback                        undo the newest run of this site that changed something";
+
+/// The commands as `hawiz --help` lists them. One that is missing here is listed at the end.
+const GROUPS: [(&str, &[&str]); 5] = [
+    ("First steps", &["demo", "init"]),
+    ("Move the active node", &["failover", "activate", "deactivate", "setup", "run"]),
+    ("Check; nothing is changed", &["status", "nodes", "check", "plan"]),
+    ("Runs", &["resume", "rollback", "settle", "unlock", "runs", "show", "report"]),
+    ("Files and help", &["validate", "playbooks", "explain", "schema", "completions"]),
+];
+
+/// Flags that several commands share have a general description. Here are the commands for which a shorter one is true.
+const OWN_HELP: [(&str, &str, &str); 8] = [
+    ("activate", "on", "Node that becomes active [default: this machine]"),
+    ("deactivate", "on", "Node that becomes inactive [default: this machine]"),
+    ("setup", "on", "Node to prepare [default: this machine]"),
+    ("failover", "to", "Node that becomes active [default: the only other one, or the best standby]"),
+    ("failover", "from", "Node that is active now [default: found by checking all nodes]"),
+    ("failover", "unplanned", "The active node is lost: cut its power, or attest that it is off"),
+    (
+        "failover",
+        "ask_each_stage",
+        "Ask about each stage when it begins, while the service may be down [default: ask everything first]",
+    ),
+    (
+        "rollback",
+        "yes",
+        "Answer yes to the question whether to undo; typed words and manual steps still need an answer",
+    ),
+];
+/// Flags that a command accepts, but that are of no use there.
+const USELESS: [(&str, &str); 7] = [
+    ("failover", "on"),
+    ("activate", "ask_each_stage"),
+    ("deactivate", "ask_each_stage"),
+    ("setup", "ask_each_stage"),
+    ("rollback", "ask_each_stage"),
+    ("settle", "ask_each_stage"),
+    ("status", "on"),
+];
+
+/// The command line, with the help that is true for each command.
+pub fn command() -> clap::Command {
+    let command = OWN_HELP.iter().fold(Cli::command(), |command, (name, flag, help)| {
+        command.mut_subcommand(*name, |c| c.mut_arg(*flag, |a| a.help(*help)))
+    });
+    USELESS
+        .iter()
+        .fold(command, |command, (name, flag)| command.mut_subcommand(*name, |c| c.mut_arg(*flag, |a| a.hide(true))))
+}
+
+/// The same with the commands in groups.
+pub fn grouped_command() -> clap::Command {
+    let command = command();
+    let visible: Vec<&clap::Command> = command.get_subcommands().filter(|c| !c.is_hide_set()).collect();
+    // The first part of a description is enough here; `hawiz COMMAND --help` has all of it.
+    let line = |c: &&clap::Command| {
+        let about = c.get_about().map(ToString::to_string).unwrap_or_default();
+        format!("  {:<12} {}\n", c.get_name(), about.split([';', ':']).next().unwrap_or_default())
+    };
+    let group = |title: &str, commands: Vec<&&clap::Command>| match commands.is_empty() {
+        true => String::new(),
+        false => format!("{title}:\n{}\n", commands.into_iter().map(line).collect::<String>()),
+    };
+    let mut list = String::new();
+    for (title, names) in GROUPS {
+        let named = names.iter().filter_map(|name| visible.iter().find(|c| c.get_name() == *name));
+        list += &group(title, named.collect());
+    }
+    let is_listed = |c: &&&clap::Command| GROUPS.iter().any(|(_, names)| names.contains(&c.get_name()));
+    list += &group("More", visible.iter().filter(|c| !is_listed(c)).collect());
+    let template =
+        format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{list}Options:\n{{options}}{{after-help}}");
+    command.help_template(template)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_list_of_commands_is_complete_and_fits_80_columns() {
+        let help = grouped_command().render_help().to_string();
+        for command in Cli::command().get_subcommands().filter(|c| !c.is_hide_set()) {
+            let line = help.lines().filter(|line| line.starts_with(&format!("  {} ", command.get_name())));
+            let lines: Vec<&str> = line.collect();
+            assert_eq!(lines.len(), 1, "{}", command.get_name());
+            assert!(lines[0].chars().count() <= 80, "{}", lines[0]);
+        }
+    }
+}
