@@ -41,6 +41,9 @@ in_net a "$tool-cli" SADD written 1 >/dev/null
 for node in a b; do hz setup --on "$node" --yes; done
 hz activate --on a --yes
 put 2
+for node in b c; do
+  until ask "$(address "$node")" "INFO replication" | grep -q link_status:up; do sleep 0.1; done
+done
 
 say "the next primary loses its connection at the last moment: the old one goes on"
 with_fault 'kv_do "REPLICAOF 127.0.0.1 1"; kv_ask "$vip" "SET late 1"' \
