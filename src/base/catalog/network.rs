@@ -170,7 +170,7 @@ pub(super) fn add(p: &Add, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     let brd = if bits.is_some_and(|n| n >= 31) { "" } else { " brd +" };
     let mut v4 = ADD_4.replace("BRD", brd).replace("LABEL", if has_label { " label @label@" } else { "" });
     // The other forms keep the slower check, because answers files have their digests.
-    v4 = v4.replacen("MAY_COME", if in_background { "address_may_come_4" } else { "address_may_come" }, 1);
+    v4 = v4.replacen("MAY_COME", if in_background { "address_may_come_fast" } else { "address_may_come" }, 1);
     let v6 = ADD_6.replace("ANNOUNCE", if announce { ANNOUNCE_6 } else { "" });
     if announce {
         v4 += if in_background { "announce_in_background @address@ @dev@\n" } else { ANNOUNCE_4 };

@@ -167,7 +167,7 @@ address_may_come() {
   done
   if [ "$_r" != 0 ]; then printf '%s\n' "$_why" >&2; exit 125; fi
 }
-address_may_come_4() {
+address_may_come_fast() {
   # ADDRESS DEV: the same for IPv4, with one call of `ip` if the link is up and
   # no interface has the address. Clients wait for this
   _l=$(printf 'addr show to %s/32\nlink show dev %s\n' "$1" "$2" | ip -o -batch - 2>/dev/null) || _l=
