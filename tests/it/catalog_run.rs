@@ -926,6 +926,26 @@ fn tools_are_understood_by_their_words() {
     }
 }
 
+#[test]
+fn a_missing_program_is_a_no_in_every_shell() {
+    for shell in shells() {
+        let w = ScriptDir::with_bare_tools(shell);
+        let program = |name: &str| check_text(&format!("program = {{ name = '{name}' }}"));
+        w.expect(&program("guestfish"), 1, "there is no program guestfish in ");
+        w.add_stub("guestfish", ": >\"$STUB_DIR/started\"");
+        let path = w.dir.join("bin/guestfish").display().to_string();
+        w.expect(&program("guestfish"), 0, &path);
+        w.expect(&program(&path), 0, &path);
+        assert_eq!(w.run_with(&program("late:p"), &[("p", "guestfish")]).code, 0);
+        assert!(!w.dir.join("started").exists());
+        // A built-in, a function, a folder and a file without the right to execute it are no programs.
+        let plain = w.file("bin/folder/plain", "").display().to_string();
+        for name in ["cd", "program_is_executable", "folder", &plain, "/no such/program"] {
+            w.expect(&program(name), 1, "there is no program");
+        }
+    }
+}
+
 /// Runs a script inside namespaces of its own; `None` (with a message) where they can't be had.
 fn run_in_namespaces(flags: &str, w: &ScriptDir, script: &str) -> Option<String> {
     if !Command::new("unshare").args([flags, "true"]).output().is_ok_and(|o| o.status.success()) {

@@ -1,4 +1,4 @@
-//! The node itself: host name, clock, processes and packages.
+//! The node itself: host name, clock, processes, programs and packages.
 //!
 //! Invariant: the host name is set until the next boot only, so that a reboot restores the node's own name.
 //! Invariant: the clock is synchronised if one clock daemon says so. If none answers, the state is unknown.
@@ -19,6 +19,14 @@ pub struct Clock {}
 #[serde(deny_unknown_fields)]
 pub struct Process {
     /// The whole name that `ps -o comm` shows. The kernel keeps 15 characters of it.
+    pub name: Param,
+}
+
+/// A program.
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Program {
+    /// A name to look for in `PATH`, or the path of the program.
     pub name: Param,
 }
 
@@ -46,6 +54,17 @@ pub(super) fn process(p: &Process, fill: &dyn ParamResolver) -> Result<Value, St
     let mut args = CheckedParams::new(fill);
     args.take_param("name", &p.name, ParamShape::Name)?;
     Ok(args.fill_look("process_runs @name@"))
+}
+
+pub(super) fn program(p: &Program, fill: &dyn ParamResolver) -> Result<Value, String> {
+    let mut args = CheckedParams::new(fill);
+    // A name with blanks is most likely a command line. It would never be found.
+    let is_path = fill.word(&p.name)?.as_constant().is_none_or(|name| name.0.contains(&b'/'));
+    let known = args.take_param("name", &p.name, if is_path { ParamShape::Line } else { ParamShape::Plain })?;
+    if let Some(path) = known.filter(|name| is_path && !name.starts_with('/')) {
+        return Err(format!("`name` is neither a plain name nor an absolute path: {path}"));
+    }
+    Ok(args.fill_look("program_is_executable @name@"))
 }
 
 pub(super) fn package(p: &Package, fill: &dyn ParamResolver) -> Result<Value, String> {

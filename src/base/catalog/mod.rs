@@ -35,7 +35,7 @@ pub use copy::{COPIED, Copy, copy_source};
 pub use database::{Listen, Server};
 pub use file::{HostsEntries, HostsEntry, Line, Nameserver, NewLine};
 pub use guard::{Guard, Record};
-pub use host::{Clock, Hostname, Package, Process};
+pub use host::{Clock, Hostname, Package, Process, Program};
 pub use library::{Function, Library, called, meaning, with_all_called};
 pub use network::{Add, Del, Free, Present};
 pub use remote::{Http, Port};
@@ -191,6 +191,8 @@ catalogue! {
         "writable" Writable(storage::Writable) => storage::writable,
         /// A process with this name runs.
         "process" Process(host::Process) => host::process,
+        /// The program exists and is executable. It is not started. A missing program is a no in every shell, unlike with `command -v`.
+        "program" Program(host::Program) => host::program,
         /// The package is installed, according to rpm or dpkg.
         "package" Package(host::Package) => host::package,
         /// The PostgreSQL server accepts connections. While it is starting, the check waits.

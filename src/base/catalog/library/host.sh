@@ -52,6 +52,21 @@ process_runs() {
   if [ "$_r" = 1 ]; then printf 'no process %s\n' "$1"; return 1; fi
   printf 'process %s: %s\n' "$1" "$_o"
 }
+program_is_executable() {
+  # NAME: is there such a program, in PATH or at this path? Prints its path. `command -v`
+  # also finds functions and built-ins, and ends with 127 in dash if it finds nothing
+  case $1 in
+  */*) if [ -f "$1" ] && [ -x "$1" ]; then printf '%s\n' "$1"; return 0; fi
+    printf 'there is no program %s\n' "$1"; return 1 ;;
+  esac
+  _rest=$PATH:
+  while [ -n "$_rest" ]; do
+    _in=${_rest%%:*} _rest=${_rest#*:}
+    if [ -f "${_in:-.}/$1" ] && [ -x "${_in:-.}/$1" ]; then printf '%s\n' "${_in:-.}/$1"; return 0; fi
+  done
+  printf 'there is no program %s in %s\n' "$1" "$PATH"
+  return 1
+}
 package_is_installed() {
   # NAME: by the word of rpm or dpkg
   _no=
