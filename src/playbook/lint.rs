@@ -75,6 +75,16 @@ fn code_lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'))
 }
 
+/// Returns the program that a `command -v NAME` looks for, or `…` if its name is not written out.
+fn program_sought(command: &str) -> Option<&str> {
+    let mut words = command.split_whitespace().filter(|word| *word != "--");
+    if words.next()? != "command" || !matches!(words.next()?, "-v" | "-V") {
+        return None;
+    }
+    let name = words.next()?.split('>').next()?.trim_matches(['"', '\'']);
+    Some(if name.contains(['$', '`']) { "…" } else { name })
+}
+
 /// Warns of failures that a check's script would hide.
 pub(crate) fn warn_about_check(key: &str, not: bool, text: &str, span: &Range<usize>, r: &mut Reader) {
     let commands = scan(text).commands;
@@ -87,6 +97,13 @@ pub(crate) fn warn_about_check(key: &str, not: bool, text: &str, span: &Range<us
             span,
             format!("`{key}.sh`: the failure of a command inside `test \"$(…)\"` is not noticed and counts as false"),
             "assign first: `x=$(…)` on a line of its own, then `test \"$x\" …`",
+        );
+    }
+    if let Some(name) = commands.last().filter(|c| !c.piped).and_then(|c| program_sought(&text[c.at.clone()])) {
+        r.warn(
+            span,
+            format!("`{key}.sh`: if the program is missing, `command -v` ends with 127 in dash, which counts as \"could not look\""),
+            format!("write `{key}.program = {{ name = \"{name}\" }}`, or add `|| exit 1`"),
         );
     }
     if not {

@@ -5,6 +5,7 @@
 //! The messages of serde are not suitable for users, so they are translated here.
 
 use super::lint;
+use super::raw::RawVerify;
 use super::reader::{FromToml, Reader, TomlValue, backticked_list, describe_value, table};
 use super::{Located, LookDef, UndoDef};
 use crate::catalog::{Action, Check};
@@ -296,6 +297,20 @@ impl FromToml for LookDef {
             r.error_with_hint(&user.span, format!("`as` with `{}`", check.word()), hint);
         }
         Some(LookDef { not, user, check })
+    }
+}
+
+impl FromToml for RawVerify {
+    fn read(key: &str, value: TomlValue<'_>, r: &mut Reader) -> Option<Self> {
+        if !matches!(value.get_ref(), DeValue::Table(table) if table.contains_key("none")) {
+            return LookDef::read(key, value, r).map(RawVerify::Check);
+        }
+        let (_, reason) = only_entry(key, "check", value, r)?;
+        let reason = <Located<String>>::read("verify.none", reason, r)?;
+        if reason.trim().is_empty() {
+            r.error_with_hint(&reason.span, "`verify.none` is empty", "say why no command can check the result");
+        }
+        Some(RawVerify::None)
     }
 }
 

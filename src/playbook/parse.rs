@@ -5,6 +5,7 @@
 
 use super::inputs;
 use super::names::{is_id, slug};
+use super::raw::RawVerify;
 use super::raw::{Conditions, RawPlaybook, RawStage, RawStep};
 use super::reader::{Field, FromToml, Reader, TomlMap, TomlValue, ValueOrList};
 use super::references;
@@ -277,7 +278,7 @@ fn step(mut raw: RawStep, r: &mut Reader) -> Step {
         if_not: conditions(&mut raw.if_not),
         when: raw.when.take(),
         done: raw.done.take(),
-        verify: raw.verify.take(),
+        verify: raw.verify.take().and_then(|v| Some(spanned(v.check()?.clone(), &v.span))),
         within: raw.within.take().map(|d| d.0),
         every: raw.every.take().map(|d| d.0),
         deadline: raw.deadline.take().map(|d| d.0),
@@ -357,9 +358,10 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     only("stdin", &raw.stdin.key, may_sh, "`run.sh` and `check.sh` only");
     only("show", &raw.show.key, kind != StepKeys::Manual, "`check` and `run`; a manual step has no output");
 
-    let looks = [&raw.check, &raw.when, &raw.done, &raw.verify];
+    let verify = raw.verify.value.as_deref().and_then(RawVerify::check);
+    let looks = [raw.check.value.as_deref(), raw.when.value.as_deref(), raw.done.value.as_deref(), verify];
     let has_script = may_sh
-        || looks.iter().any(|l| matches!(l.value.as_deref(), Some(LookDef { check: Check::Sh(_), .. })))
+        || looks.iter().any(|l| matches!(l, Some(LookDef { check: Check::Sh(_), .. })))
         || matches!(&raw.undo.value, Some(UndoDef::Run(action)) if matches!(action.value, Action::Sh(_)));
     only("as", &raw.user.key, has_script, "scripts; an operation runs as the login of hawiz");
 
@@ -382,15 +384,22 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
         let hint = "say one: `undo.sh`, `undo.manual`, `undo.none = \"why\"`, or `no-return = \"why\"`";
         r.error_missing(&raw.span, "`run.sh` does not say how it is undone", hint);
     }
-    let looks = raw.done.given() || raw.verify.given() || raw.meant.iter().any(|k| matches!(*k, "done" | "verify"));
+    let no_check = matches!(raw.verify.value.as_deref(), Some(RawVerify::None));
+    let is_operation = raw.run.value.is_some() && !run_sh;
+    if let (Some(at), true) = (&raw.verify.key, no_check && (raw.done.given() || is_operation)) {
+        let hint = "leave it out: `done`, or the operation's own check, verifies the step";
+        r.error_with_hint(at, "`verify.none` in a step that has a check", hint);
+    }
+    let verifies = raw.verify.given() && !no_check;
+    let looks = raw.done.given() || verifies || raw.meant.iter().any(|k| matches!(*k, "done" | "verify"));
     // Operations of the catalogue have their own check. Steps with `tty` are handled below.
     let at = if run_sh { &raw.run.key } else { &raw.manual.key };
-    if let (Some(at), false, false, false) = (at, looks, tty, kind == StepKeys::Run && !run_sh) {
+    if let (Some(at), false, false, false) = (at, looks || no_check, tty, kind == StepKeys::Run && !run_sh) {
         let what = if run_sh { "`run.sh`" } else { "`manual`" };
         r.warn(
             at,
             format!("{what} without `done` or `verify`: this step will be reported as not verified"),
-            "add a check of the result: `done.sh = …`",
+            "add a check of the result: `done.sh = …`; if there can be none, say why: `verify.none = …`",
         );
     }
     if let Some(at) = &raw.tty.key

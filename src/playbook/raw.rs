@@ -235,8 +235,8 @@ table! {
         "when" when: Located<LookDef>,
         /// Check of the result. If it is true before the change, the change is not needed. It must be true after the change and false after an undo.
         "done" done: Located<LookDef>,
-        /// Check that must be true after the change.
-        "verify" verify: Located<LookDef>,
+        /// Check that must be true after the change, or `verify.none` with the reason why the step has no check.
+        "verify" verify: Located<RawVerify>,
         /// Time for which a check is repeated until it is true.
         "within" within: DurationText,
         /// Longest pause between two repetitions of a check, such as `"250ms"` or `"5s"`.
@@ -283,6 +283,22 @@ table! {
         "prefer" prefer: Located<Prefer>,
         /// Earlier steps, as STAGE/STEP, whose effect this step reverses.
         "reverses" reverses: ValueOrList<Located<String>>,
+    }
+}
+
+/// The value of `verify`.
+pub(crate) enum RawVerify {
+    Check(LookDef),
+    /// `verify.none`. Its reason is for readers of the playbook, and no part of a plan.
+    None,
+}
+
+impl RawVerify {
+    pub(crate) fn check(&self) -> Option<&LookDef> {
+        match self {
+            RawVerify::Check(check) => Some(check),
+            RawVerify::None => None,
+        }
     }
 }
 

@@ -48,7 +48,7 @@ pub(crate) fn check_references(playbook: &Playbook, r: &mut Reader) {
     check_unique_names(playbook, r);
     check_table_keys(playbook, r);
     for (proc, stages) in &playbook.procedures {
-        procedure(proc, r);
+        procedure(proc, playbook, r);
         let weight = names.weights.get(proc.as_str());
         if let Some((why, hint)) = weight.and_then(|w| w.too_much(proc, stages, &names.weights)) {
             r.error_with_hint(&proc.span, why, hint);
@@ -169,15 +169,19 @@ fn is_fence(name: &str) -> bool {
 }
 
 /// Checks the name of a procedure.
-fn procedure(name: &Located<String>, r: &mut Reader) {
+fn procedure(name: &Located<String>, playbook: &Playbook, r: &mut Reader) {
     if SPECIAL_PROCEDURES.contains(&name.as_str()) {
         return;
     }
     let near = did_you_mean(name, SPECIAL_PROCEDURES.iter().copied());
+    // A name that a `use` repeats is no misspelling.
+    let mut used = playbook.procedures.iter().flat_map(|(_, stages)| stages).filter_map(|stage| stage.use_.as_ref());
     if !names::is_id(name) {
         let hint = near.unwrap_or_else(|| "lower-case letters, digits, `-` and `_`".into());
         r.error_with_hint(&name.span, format!("`{}` is not the name of a procedure", name.value), hint);
-    } else if let Some(hint) = near {
+    } else if let Some(hint) = near
+        && !used.any(|used| used.value == name.value)
+    {
         r.warn(&name.span, format!("`{}` is a procedure of your own, run with `hawiz run {0}`", name.value), hint);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Invariant: the schema accepts everything that the reader accepts. It does not check whether names exist.
 
-use super::raw::{IncludeKey, IncludedFile, RawIncluded, RawStage, RawStep};
+use super::raw::{IncludeKey, IncludedFile, RawIncluded, RawStage, RawStep, RawVerify};
 use super::reader::{DurationText, FormatVersion, IntervalText, List, ScalarText, TomlMap, ValueOrList};
 use super::table_macro::{any_of, map_of};
 use super::translation::{RawStageTexts, TitleOrTexts};
@@ -52,6 +52,7 @@ inline! {
     [] IncludeKey, g => {
         any_of(vec![g.subschema_for::<ValueOrList<IncludedFile>>(), g.subschema_for::<List<Stage>>()])
     };
+    [] RawVerify, g => any_of(vec![g.subschema_for::<LookDef>(), single_key_table("none", json_schema!({ "type": "string" }))]);
     [] Early, g => json_schema!({ "enum": [true, false, "only"] });
     [] Parallel, g => json_schema!({ "enum": [true, false, "items", "previous"] });
     [] Stage, g => g.subschema_for::<RawStage>();

@@ -129,7 +129,8 @@ fn a_site_file_of_the_first_release_is_still_in_order_with_all_its_procedures() 
     let fewest = format!("[inputs]\ncluster = \"c\"\nregion = \"us-east-1\"\nvip = \"10.0.0.68\"\n{without}");
     for site in [RELEASED, &fewest] {
         cluster.write_file("hawiz.toml", &format!("{playbook}\n{site}"));
-        cluster.hawiz(&["validate"]).exits_with(0);
+        let valid = cluster.hawiz(&["validate"]).exits_with(0);
+        assert!(!(valid.out + &valid.err).contains("warning:"), "{}", valid.err);
         for (procedure, args) in [
             ("install", &[][..]),
             ("create", &[]),

@@ -493,31 +493,8 @@ fn hawiz_of(site: &str, args: &[&str]) -> (i32, String) {
     (out.status.code().unwrap_or(-1), String::from_utf8_lossy(&both).into_owned())
 }
 
-/// `validate`, without the warnings of what no command can see: nine steps by hand, and two scripts that are not ours.
 fn validate(site: &str, more: &[&str]) -> (i32, String) {
-    let (code, said) = hawiz_of(site, &[&["validate"], more].concat());
-    let (mut rest, mut warned) = (String::new(), Vec::new());
-    let mut lines = said.lines();
-    while let Some(line) = lines.next() {
-        match line.split_once(": warning: ") {
-            Some((_, what)) => {
-                warned.push(what);
-                // The line of the playbook, the mark below it, the hint.
-                assert!(
-                    lines.nth(2).is_some_and(|hint| hint.starts_with("  hint: add a check of the result")),
-                    "{said}"
-                );
-            }
-            None if line.is_empty() => {}
-            None => rest += &format!("{line}\n"),
-        }
-    }
-    let unseen = |what: &str| {
-        let text = format!("`{what}` without `done` or `verify`: this step will be reported as not verified");
-        warned.iter().filter(|warning| **warning == text).count()
-    };
-    assert_eq!((unseen("manual"), unseen("run.sh"), warned.len()), (9, 2, 11), "{said}");
-    (code, rest)
+    hawiz_of(site, &[&["validate"], more].concat())
 }
 
 /// Without the functions, which tests/it/catalog.rs holds, and without digests.
