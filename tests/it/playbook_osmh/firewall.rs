@@ -11,7 +11,7 @@ use std::fs;
 const FIREWALL: &str = r#"
 list=now
 for word; do case $word in
-  -q) ;; --state) exit 0 ;; --permanent) list=boot ;;
+  -q) ;; --state) exit "$(cat "$here/state" 2>/dev/null || echo 0)" ;; --permanent) list=boot ;;
   --query-port=*) grep -qx "${word#*=}" "$here/$list"; exit ;;
   --add-port=*) echo "${word#*=}" >>"$here/$list" ;;
   --remove-port=*) left=$(grep -vx "${word#*=}" "$here/$list") || :; echo "$left" >"$here/$list" ;;
@@ -57,4 +57,12 @@ fn firewalld_and_selinux_let_haproxy_serve_and_are_as_before_when_it_is_rolled_b
     site.cluster.hawiz(&reconfigure).exits_with(6).prints(&format!("SELinux knows port {c}"));
     site.add_stub("semanage", &format!("echo 'http_port_t  tcp  80, {a}, {b}, {c}'"));
     site.cluster.hawiz(&["resume", "--yes"]).exits_with(0);
+
+    // Only NOT_RUNNING (252) means that there is no firewall to open; RUNNING_BUT_FAILED (251) does not.
+    put("now", "22/tcp\n");
+    for (state, exit) in [("251", 4), ("252", 0)] {
+        put("state", state);
+        site.cluster.hawiz(&["run", "balancer", "--yes"]).exits_with(exit);
+        assert_eq!(is()[0], "22/tcp\n");
+    }
 }

@@ -2,7 +2,8 @@
 //! interpreted.
 //!
 //! No such load balancer is available to the tests, so the CLI is a stub that accepts only the
-//! options that the playbook uses.
+//! options that the playbook uses. Its answers to a missing backend and to an empty list were
+//! compared with oci-cli 3.95.1 in front of a mock of the service.
 
 use super::maintenance::KEY;
 use super::site::{ANSWERS, BACKENDS, Site, skipped, wait_until};
@@ -21,14 +22,17 @@ while [ $# -gt 0 ]; do case $1 in
   --backend-set-name) set_name=$2 ;; --backend-name) name=$2 ;; --drain) drain=$2 ;; --offline) offline=$2 ;;
   --backup) backup=$2 ;; --weight) weight=$2 ;; --max-connections) most=$2 ;;
   --wait-for-state) wait=$2 ;; --wait-interval-seconds) [ "$2" -le 5 ] ;;
-  --raw-output) set -- "$1" "$@" ;; --load-balancer-id | --query) ;;
+  --raw-output) set -- "$1" "$@" ;; --load-balancer-id) ;; --query) query=$2 ;;
   *) echo "no such option: $1" >&2; exit 2 ;; esac; shift 2; done
 file=$here/$set_name/$name
+missing() { echo 'ServiceError: NotAuthorizedOrNotFound' >&2; exit 1; }
+# An empty list has no `data`.
+list() { case "$#:$query" in 0:*' data[]'*) echo 'JMESPathTypeError: In function join()' >&2; exit 1 ;; esac; echo "$@"; }
+[ -d "$here/$set_name" ] && [ -e "$file" ] || missing
 case $what in
 "lb backend get") cat "$file" ;;
-"lb backend-set get") [ -d "$here/$set_name" ] ;;
-"lb backend-set list") echo $(ls "$here") ;;
-"lb backend list") echo $(ls "$here/$set_name") ;;
+"lb backend-set list") list $(ls "$here") ;;
+"lb backend list") list $(ls "$here/$set_name") ;;
 "lb backend-health get") cat "$here/${name%:*}.health" 2>/dev/null || echo OK ;;
 "lb backend update") [ -n "$wait" ] && echo "$drain $offline $backup $weight $most" >"$file" ;;
 *) echo "no such command: $what" >&2; exit 2 ;; esac
@@ -114,9 +118,25 @@ fn what_ocis_load_balancer_lacks_an_operator_is_asked_for_when_it_is_set_up() {
     let one = &oci.paths(B)[1];
     fs::remove_file(one).expect("it was written");
     oci.0.cluster.hawiz_with(&setup, &KEY).exits_with(4).prints("balancer/configure-the-load-balancer/oci");
+    oci.0.cluster.hawiz(&["run", "preflight"]).exits_with(4).prints(&format!("{} has {A}:", BACKENDS[1]));
     fs::write(one, "false false false 3 null\n").expect("the folder is ours");
     oci.0.cluster.hawiz_with(&setup, &KEY).exits_with(0);
     oci.0.cluster.hawiz(&["run", "preflight"]).exits_with(0);
+
+    // A new load balancer has no backend set, and a new backend set has no backend.
+    let (sets, by_hand) = (oci.0.dir.join("oci"), "balancer/configure-the-load-balancer/oci");
+    let asks = || oci.0.cluster.hawiz(&["run", "balancer", "--yes"]).exits_with(4).prints(by_hand);
+    BACKENDS.iter().for_each(|set| fs::remove_dir_all(sets.join(set)).expect("it was made"));
+    oci.0.cluster.hawiz(&["run", "preflight"]).exits_with(0);
+    asks();
+    fs::create_dir(sets.join(BACKENDS[0])).expect("the folder is ours");
+    assert!(!asks().out.contains("JMESPath"));
+    // A CLI that cannot ask does not say that a backend set is missing.
+    oci.0.add_stub("oci", "echo 'ServiceError: NotAuthenticated' >&2; exit 1");
+    oci.0.cluster.write_file("answers.toml", &format!("[manual]\n\"{by_hand}\" = \"done\"\n"));
+    let ended = oci.0.cluster.hawiz(&["run", "balancer", "--yes", "--answers", "answers.toml"]);
+    let ended = ended.exits_with(4).prints("NotAuthenticated");
+    assert!(!ended.out.contains("no backend set"), "{}", ended.out);
 }
 
 #[test]
