@@ -5,6 +5,8 @@
 //! has the plans for RHEL, XML as other versions write it, and the values that must never be part
 //! of a command.
 
+mod account;
+mod limits;
 mod sources;
 
 use crate::support::TestCluster;
@@ -337,7 +339,11 @@ fn the_login_at_the_public_address_takes_only_the_key_of_the_node_that_has_it() 
         .concat();
     let written = format!("HOME=/nowhere\npublic_on=ip-10-0-0-46\npublic_at=203.0.113.5\n{known}");
     let said = "node ssh-ed25519 AAAA46\nStrictHostKeyChecking=yes ec2-user@203.0.113.5 hostname\n";
-    assert_eq!(run_block(&cluster, &(written + &login)), (Some(0), said.to_string()));
+    let login = written + &login;
+    assert_eq!(run_block(&cluster, &login), (Some(0), said.to_string()));
+    // A refused login is a no, although ssh ends with 255.
+    add_program(&cluster, "ssh", "exit 255");
+    assert_eq!(run_block(&cluster, &login).0, Some(1));
 }
 
 #[test]

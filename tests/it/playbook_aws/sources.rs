@@ -10,14 +10,21 @@ use crate::support::{CommandOutput, TestCluster};
 /// The programs for which `standin` stands in.
 const PROGRAMS: [&str; 8] = ["aws", "qemu-img", "virt-install", "virsh", "guestfish", "composer-cli", "ssh", "uname"];
 
-/// An operator's machine and an account in which nothing is made yet. An image without faults is there in two formats.
-fn control_host() -> TestCluster {
+/// An operator's machine and an account that has only the network. An image without faults is there in two formats.
+pub(super) fn control_host() -> TestCluster {
     let mut cluster = TestCluster::new("");
     let dir = cluster.dir.display().to_string();
-    let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/bin:/bin".into());
-    cluster.env.push(("PATH".into(), format!("{dir}/bin:{path}")));
-    for folder in ["bin", "aws"] {
+    cluster.env.push(("PATH".into(), format!("{dir}/bin:{dir}/system")));
+    for folder in ["bin", "aws", "system"] {
         std::fs::create_dir(cluster.dir.join(folder)).expect("the folder is ours");
+    }
+    // A program whose stand-in a test removes must be missing, and no test may install a package.
+    let hidden = [&PROGRAMS[..], &["yum", "apt-get", "sudo", "python3"]].concat();
+    for program in ["/usr/bin", "/bin"].iter().flat_map(std::fs::read_dir).flatten().flatten() {
+        let link = cluster.dir.join("system").join(program.file_name());
+        if !hidden.iter().any(|name| program.file_name() == *name) && !link.is_symlink() {
+            std::os::unix::fs::symlink(program.path(), link).expect("the folder is ours");
+        }
     }
     for name in PROGRAMS {
         add_program(&cluster, name, include_str!("../../aws/standin"));
@@ -26,6 +33,8 @@ fn control_host() -> TestCluster {
     for (name, text) in [
         ("aws/images", ""),
         ("aws/instances", ""),
+        ("aws/zone", "us-east-1a\n"),
+        ("aws/pair", "newcluster\n"),
         ("rhel.qcow2", "RHEL\n"),
         ("rhel.raw", "RHEL, raw\n"),
         ("rhel.iso", ""),
@@ -46,7 +55,7 @@ fn control_host() -> TestCluster {
 }
 
 /// `hawiz run image` with these inputs, unattended.
-fn image(cluster: &TestCluster, inputs: &[&str]) -> CommandOutput {
+pub(super) fn image(cluster: &TestCluster, inputs: &[&str]) -> CommandOutput {
     let sets: Vec<String> = inputs.iter().map(|i| i.replace("DIR", &cluster.dir.display().to_string())).collect();
     let mut args = vec!["run", "image", "--yes"];
     for set in &sets {
@@ -56,7 +65,7 @@ fn image(cluster: &TestCluster, inputs: &[&str]) -> CommandOutput {
 }
 
 /// What was told to the programs.
-fn aws_calls(cluster: &TestCluster) -> String {
+pub(super) fn aws_calls(cluster: &TestCluster) -> String {
     std::fs::read_to_string(cluster.dir.join("aws/asked")).unwrap_or_default()
 }
 
@@ -168,10 +177,12 @@ fn an_image_that_nobody_could_log_in_to_is_never_uploaded() {
     // Without guestfish an operator looks, or says that they know.
     let cluster = control_host();
     std::fs::remove_file(cluster.dir.join("bin/guestfish")).expect("it was put there");
-    if std::process::Command::new("guestfish").arg("--version").output().is_err() {
-        image(&cluster, &["image=DIR/rhel.qcow2"]).exits_with(4).prints("image/fit/by-hand");
-        image(&cluster, &["image=DIR/rhel.qcow2", "image_checked=true"]).exits_with(0);
-    }
+    image(&cluster, &["image=DIR/rhel.qcow2"]).exits_with(4).prints("image/fit/by-hand");
+    cluster.write_file("answers.toml", "[manual]\n\"image/fit/by-hand\" = \"done\"\n");
+    let set = format!("image={}/rhel.qcow2", cluster.dir.display());
+    cluster.hawiz(&["run", "image", "--yes", "--answers", "answers.toml", "--set", &set]).exits_with(0);
+    launched(&cluster, "ami-1");
+    image(&cluster, &["image=DIR/rhel.qcow2", "image_checked=true"]).exits_with(0);
 }
 
 #[test]

@@ -7,8 +7,11 @@ and interfaces are found by any of their addresses; a public one moves without b
 and takes a while to let go; an image can be imported, or refused, and knows its processors. Beside the cluster's network there is another one with the same
 addresses, all in use: what looks for them must say where.
 
+It also refuses what the EC2 user guide of June 2023 excludes and moto 5.2.7 accepts: see "limits" below. It was not compared with AWS itself.
+
 Files in RUN/cloud: `instances` (NODE INSTANCE INTERFACE ADDRESS VPC a line, the newest last), there when AWS is up; `changes`, a line for every call that changes
 something; `asked`, what each access key asked for, once. Made by a test: `denied`, access keys that may neither see nor switch instances; `unreadable`, why an import comes to nothing."""
+import base64
 import itertools
 import re
 import subprocess
@@ -20,6 +23,7 @@ from pathlib import Path
 import boto3
 import moto.server
 from botocore.config import Config
+from cryptography.hazmat.primitives.serialization import load_ssh_public_key
 from moto.core.responses import ActionResult, BaseResponse
 from moto.ec2.exceptions import EC2ClientError
 from moto.ec2.models import ec2_backends, elastic_block_store, elastic_ip_addresses, elastic_network_interfaces, instances
@@ -268,6 +272,52 @@ elastic_block_store.EBSBackend.attach_volume = attach_one_more
 elastic_block_store.EBSBackend.detach_volume = detach_one
 EC2Response.detach_volume = detach_later
 elastic_block_store.Volume.attachments = property(lambda self: getattr(self, "several", []))
+
+
+# --- limits
+
+def limited(name, objection):
+    method = getattr(EC2Response, name)
+
+    def checked(self):
+        if why := objection(self):
+            raise EC2ClientError("InvalidParameterValue", why)
+        return method(self)
+
+    setattr(EC2Response, name, checked)
+
+
+def volume_objection(call):
+    kind = call._get_param("VolumeType")
+    if kind not in ("io1", "io2"):
+        return None
+    size, iops = int(call._get_param("Size")), int(call._get_param("Iops"))
+    if kind == "io1" and call._get_param("MultiAttachEnabled") and call.region not in ("us-east-1", "us-west-1", "us-west-2", "ap-northeast-2"):
+        return f"io1 has no Multi-Attach in {call.region}"
+    if not (4 <= size <= 16384 and 100 <= iops <= min(64000, size * (50 if kind == "io1" else 500))):
+        return f"{kind} cannot have {iops} IOPS with {size} GiB"
+    return None
+
+
+def key_objection(call):
+    material = call._get_param("PublicKeyMaterial")
+    material = material if isinstance(material, bytes) else base64.b64decode(material)
+    bits = getattr(load_ssh_public_key(material.strip()), "key_size", None)
+    return None if bits in (None, 1024, 2048, 4096) else f"RSA keys of {bits} bits are not supported"
+
+
+def launch_objection(call):
+    nic = (call._get_param("NetworkInterfaces") or [{}])[0]
+    subnet = call.ec2_backend.get_subnet(nic.get("SubnetId") or call._get_param("SubnetId"))
+    kind = call._get_param("InstanceType")
+    if kind.startswith("t3.") and subnet.availability_zone == "us-east-1e":
+        return f"{kind} is not supported in us-east-1e"
+    return None
+
+
+limited("create_volume", volume_objection)
+limited("import_key_pair", key_objection)
+limited("run_instances", launch_objection)
 
 
 # --- the import of an image; it takes two seconds, and longer to be refused
