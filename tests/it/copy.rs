@@ -42,11 +42,14 @@ fn a_copy_has_content_and_mode_and_its_undo_brings_the_old_file_back() {
     for secret in [&b"sesame"[..], b"cGFzc3dvcmQg"] {
         assert!(!contains(&cluster.dir.join("here"), secret) && !contains(&cluster.dir.join("state"), secret));
     }
+    // logrotate, or an `include DIR/*`, would read a second file as well.
+    let files = fs::read_dir(cluster.dir.join("w/b")).expect("it is there").flatten().map(|e| e.path());
+    assert_eq!(files.filter(|path| fs::read(path).is_ok_and(|text| text == b"old\n")).count(), 0);
     cluster.hawiz(&["run", "spread", "--on", "b", "--yes"]).exits_with(0).prints("[Already]");
     let first = cluster.runs().remove(0);
     cluster.hawiz(&["rollback", &first, "--yes"]).exits_with(9);
     assert_eq!(fs::read(&target).expect("it is there"), b"old\n");
-    assert!(!cluster.dir.join("w/b/app.conf.hawiz-old").exists());
+    assert!(!cluster.dir.join("w/b/.hawiz-old").exists());
 }
 
 #[test]

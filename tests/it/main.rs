@@ -43,6 +43,7 @@ mod playbook_xcat; // the shipped playbook for xCAT
 mod polling;
 mod prompt_pty; // keys at a prompt
 mod readme; // README and docs are true
+mod real_tools; // the catalogue with the real arping, BIND, HAProxy and PgBouncer
 mod released_answers; // answers files of the last release
 mod replicated; // an active node and its standbys
 mod report; // `hawiz report`

@@ -63,6 +63,24 @@ fn a_script_runs_as_the_user_that_the_playbook_names() {
     assert_eq!(cluster.trace("a"), trace);
 }
 
+#[test]
+fn another_user_does_not_get_the_session_of_the_login() {
+    let (me, root) = me();
+    let seen_by = |user: &str| {
+        let show = r#"echo "${XDG_RUNTIME_DIR-} ${XDG_CONFIG_HOME-} ${DBUS_SESSION_BUS_ADDRESS-} ${TMPDIR-} $SITE""#;
+        let script = format!("{}hawiz_as {user} '{show}'", hawiz::shell::RUN_AS);
+        let mut sh = Command::new("sh");
+        sh.args(["-euc", &script]).current_dir("/").env("SITE", "kept");
+        sh.envs(["XDG_RUNTIME_DIR", "XDG_CONFIG_HOME", "DBUS_SESSION_BUS_ADDRESS", "TMPDIR"].map(|name| (name, "/x")));
+        String::from_utf8_lossy(&sh.output().expect("sh runs").stdout).trim().to_string()
+    };
+    assert_eq!(seen_by(&me), "/x /x /x /x kept");
+    if !root {
+        return eprintln!("skipped: only root becomes another user");
+    }
+    assert_eq!(seen_by("nobody"), "kept");
+}
+
 /// Makes the node's folder writable for everyone, and tries it.
 fn reaches(cluster: &TestCluster, user: &str) -> bool {
     let folder = cluster.dir.join("w/a");

@@ -131,8 +131,10 @@ pub(super) fn spare(p: &Server, fill: &dyn ParamResolver) -> Result<Value, Strin
     look(p, fill, "haproxy_spare")
 }
 pub(super) fn idle(p: &Server, fill: &dyn ParamResolver) -> Result<Value, String> {
-    look(p, fill, "haproxy_idle")
+    Ok(args(p, fill)?.fill_look(&format!("{IDLE} &&\n  haproxy_none_out_of_reach @socket@ @backend@ @server@")))
 }
+
+const IDLE: &str = "haproxy_idle @socket@ @backend@ @server@";
 
 /// Checks whether HAProxy would accept the command. The backends follow.
 const OBEYS: &str = "haproxy_obeys @socket@ @server@";
@@ -179,7 +181,8 @@ pub(super) fn cut(p: &Server, fill: &dyn ParamResolver) -> Result<Recipe, String
     let run = args.fill_change("haproxy_tell @socket@ shutdown sessions server @backend@/@server@");
     let undo = RecipeUndo::None("what was cut is opened anew by its client".into());
     let guard = Some(args.fill_look(&format!("{OBEYS} @backend@")));
-    Ok(Recipe { guard, ..Recipe::plain(idle(p, fill)?, run, undo) })
+    let done = args.fill_look(&format!("{IDLE} &&\n  haproxy_note_reach @socket@ @backend@ is @server@"));
+    Ok(Recipe { guard, ..Recipe::plain(done, run, undo) })
 }
 
 /// If the other servers fail during the wait, this one must get new connections again at once.

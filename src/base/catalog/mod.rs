@@ -211,7 +211,7 @@ catalogue! {
         "haproxy-checked" HaproxyChecked(haproxy::Server) => haproxy::checked,
         /// Another server of the backend is up.
         "haproxy-spare" HaproxySpare(haproxy::Server) => haproxy::spare,
-        /// The server has no sessions, and none is queued for it.
+        /// The server has no sessions, also not in a former process of HAProxy, and none is queued for it.
         "haproxy-idle" HaproxyIdle(haproxy::Server) => haproxy::idle,
         /// HAProxy runs with the current contents of its configuration file.
         "haproxy-loaded" HaproxyLoaded(haproxy::Loaded) => haproxy::loaded,
@@ -283,13 +283,13 @@ catalogue! {
         "haproxy-load" HaproxyLoad(haproxy::Load) => haproxy::load,
         /// Send all connections of the backend to this server. The others go into maintenance and lose their sessions. Undo restores their states.
         "haproxy-only" HaproxyOnly(haproxy::Kept) => route::haproxy_only,
-        /// Give the name this address and no other of its family, by a dynamic update. Undo restores the previous records.
+        /// Give the name this address with this TTL, and no other of its family, by a dynamic update. Undo restores the previous records.
         "dns-record" DnsRecord(route::DnsRecord) => route::dns_record,
         /// Let new queries of the database wait in PgBouncer. Running ones get 5 seconds. Undo resumes it.
         "pgbouncer-pause" PgbouncerPause(route::Pool) => route::pgbouncer_pause,
         /// End the pause of the database in PgBouncer. Undo pauses it.
         "pgbouncer-resume" PgbouncerResume(route::Pool) => route::pgbouncer_resume,
-        /// Set the host of the database in PgBouncer's configuration, and reload it. Undo restores the previous host.
+        /// Set the host of the databases in PgBouncer's configuration, and reload it. Undo restores the previous hosts.
         "pgbouncer-host" PgbouncerHost(route::PoolHost) => route::pgbouncer_host,
         /// Cut the power of a node with the fence agents of the site file: switch every device off, then check that each one reports `off`. Runs on this machine and cannot be undone.
         "fence" Fence(FenceParams) => |_: &FenceParams, _: &dyn ParamResolver| Err("its commands come from `[nodes.X.fence]` of the site file".into()),

@@ -106,6 +106,8 @@ pub(super) enum ParamShape {
     Seconds,
     /// The name of a process or a package.
     Name,
+    /// The same, or `*` if that is known when planning.
+    NameOrStar,
     /// One line, not empty.
     Line,
     /// One word that does not begin with `-`: a mount's source, a file system type, mount options.
@@ -128,6 +130,7 @@ impl ParamShape {
             ParamShape::Status => "an HTTP status (100 to 599)",
             ParamShape::Seconds => "a number of seconds (1 to 86400)",
             ParamShape::Name => "a plain name",
+            ParamShape::NameOrStar => "a plain name or `*`",
             ParamShape::Line => "one line of text",
             ParamShape::Plain => "a single word",
         }
@@ -152,7 +155,7 @@ impl ParamShape {
             ParamShape::Host => "host",
             ParamShape::HostName => "hostname",
             ParamShape::Url => "url",
-            ParamShape::Name => "name",
+            ParamShape::Name | ParamShape::NameOrStar => "name",
             ParamShape::Line => "line",
             ParamShape::Plain => "word",
         }
@@ -185,6 +188,7 @@ impl ParamShape {
             ParamShape::Status => return number(100, 599),
             ParamShape::Seconds => return number(1, 86400),
             ParamShape::Name => only("_.:+@-"),
+            ParamShape::NameOrStar => v == "*" || only("_.:+@-"),
             ParamShape::Line => !v.is_empty() && !v.contains(['\n', '\0']),
             ParamShape::Plain => {
                 !v.is_empty() && !v.starts_with('-') && v.chars().all(|c| !c.is_whitespace() && c != '\0')

@@ -5,7 +5,7 @@
 
 use super::haproxy::Kept;
 use super::params::{CheckedParams, ParamShape};
-use super::{Param, ParamResolver, Recipe, RecipeUndo};
+use super::{Param, ParamList, ParamResolver, Recipe, RecipeUndo};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -21,7 +21,7 @@ pub struct DnsRecord {
     pub server: Param,
     /// Seconds for which resolvers may keep the answer.
     pub ttl: Param,
-    /// The file with the TSIG key, as for `nsupdate -k`. If left out, the update is not signed.
+    /// The file with the TSIG key, as for `nsupdate -k`. It also signs the questions of the check. If left out, nothing is signed.
     pub key: Option<Param>,
 }
 
@@ -31,18 +31,18 @@ pub struct DnsRecord {
 pub struct Pool {
     /// The configuration file of PgBouncer.
     pub config: Param,
-    /// The name of an entry of its section `[databases]`.
+    /// The name of an entry of its section `[databases]`. With `*`, the whole process is paused.
     pub database: Param,
 }
 
-/// A database of PgBouncer, and its server.
+/// Databases of PgBouncer, and their server.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PoolHost {
     /// The configuration file of PgBouncer.
     pub config: Param,
-    /// The name of an entry of its section `[databases]`.
-    pub database: Param,
+    /// Names of entries of its section `[databases]`. `*` is the fallback entry.
+    pub database: ParamList,
     /// Host name or address of the PostgreSQL server.
     pub host: Param,
 }
@@ -56,8 +56,8 @@ pub(super) fn dns_record(p: &DnsRecord, fill: &dyn ParamResolver) -> Result<Reci
     let key = if args.take_optional("key", &p.key, ParamShape::Path)? { " @key@" } else { "" };
     let replace = format!("dns_records_replace @server@ @name@ @address@{key}");
     Ok(Recipe::plain(
-        args.fill_look("dns_record_is @server@ @name@ @address@"),
-        args.fill_change(&format!("echo @ttl@ @address@ | {replace}")),
+        args.fill_look(&format!("dns_record_is @server@ @name@ @address@ @ttl@{key}")),
+        args.fill_change(&format!("dns_record_set @server@ @name@ @address@ @ttl@{key}")),
         RecipeUndo::Run(args.fill_change(&format!("printf '%s\\n' \"$before\" | {replace}"))),
     )
     .guarded(args.fill_look(&format!("dns_update_fits @server@ @name@{key}"))))
@@ -75,27 +75,24 @@ pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe,
     };
     let (kept, keep) = (then("haproxy_kept"), then("haproxy_keep"));
     Ok(Recipe::plain(
-        args.fill_look(&format!("haproxy_uses_only @socket@ @backend@ @server@{kept}")),
+        args.fill_look(&format!(
+            "haproxy_uses_only @socket@ @backend@ @server@{kept} &&\n  haproxy_note_reach @socket@ @backend@ is-not @server@"
+        )),
         args.fill_change(&format!("haproxy_set_states @socket@ @backend@ @server@=ready{keep}")),
         RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep}"))),
     )
     .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@")))
 }
 
-fn pool<'a>(config: &Param, database: &Param, fill: &'a dyn ParamResolver) -> Result<CheckedParams<'a>, String> {
-    let mut args = CheckedParams::new(fill);
-    args.take_param("config", config, ParamShape::Path)?;
-    args.take_param("database", database, ParamShape::Name)?;
-    Ok(args)
-}
-
-const PAUSE: &str = "pgbouncer_pause_pool @config@ @database@";
-const RESUME: &str = "pgbouncer_resume_pool @config@ @database@";
+const PAUSE: &str = "pgbouncer_each @config@ pgbouncer_pause_pool @database@";
+const RESUME: &str = "pgbouncer_each @config@ pgbouncer_resume_pool @database@";
 
 fn pause_or_resume(p: &Pool, fill: &dyn ParamResolver, state: &str, [run, undo]: [&str; 2]) -> Result<Recipe, String> {
-    let args = pool(&p.config, &p.database, fill)?;
+    let mut args = CheckedParams::new(fill);
+    args.take_param("config", &p.config, ParamShape::Path)?;
+    args.take_param("database", &p.database, ParamShape::NameOrStar)?;
     let done = args.fill_look(&format!("pgbouncer_pool_is {state} @config@ @database@"));
-    let guard = args.fill_look("pgbouncer_column @config@ @database@ paused 2>&1 >/dev/null || exit 4");
+    let guard = args.fill_look("pgbouncer_each @config@ pgbouncer_column @database@ paused 2>&1 >/dev/null || exit 4");
     Ok(Recipe::plain(done, args.fill_change(run), RecipeUndo::Run(args.fill_change(undo))).guarded(guard))
 }
 
@@ -108,12 +105,14 @@ pub(super) fn pgbouncer_resume(p: &Pool, fill: &dyn ParamResolver) -> Result<Rec
 }
 
 pub(super) fn pgbouncer_host(p: &PoolHost, fill: &dyn ParamResolver) -> Result<Recipe, String> {
-    let mut args = pool(&p.config, &p.database, fill)?;
+    let mut args = CheckedParams::new(fill);
+    args.take_param("config", &p.config, ParamShape::Path)?;
+    args.take_list("database", &p.database, ParamShape::NameOrStar)?;
     args.take_param("host", &p.host, ParamShape::Host)?;
-    Ok(Recipe::plain(
-        args.fill_look("pgbouncer_host_is @config@ @database@ @host@"),
-        args.fill_change("pgbouncer_set_host @config@ @database@ @host@"),
-        RecipeUndo::Run(args.fill_change("pgbouncer_set_host @config@ @database@ \"$before\"")),
-    )
-    .guarded(args.fill_look("pgbouncer_host_fits @config@ @database@")))
+    let set = |host: &str| args.fill_change(&format!("pgbouncer_each @config@ pgbouncer_set_host {host} @database@"));
+    let done = args.fill_look("pgbouncer_host_is @config@ @host@ @database@");
+    let guard = args.fill_look(
+        "pgbouncer_processes @config@ 2>&1 >/dev/null || exit 4\npgbouncer_each @config@ pgbouncer_host_fits @database@",
+    );
+    Ok(Recipe::plain(done, set("@host@"), RecipeUndo::Run(set("\"$before\""))).guarded(guard))
 }

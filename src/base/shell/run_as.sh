@@ -12,7 +12,16 @@ hawiz_as() {
   set -- sh "$hawiz_home" "$hawiz_user" "$PATH" "$@"
   if [ "$(id -u)" = "$(id -u "$hawiz_user")" ]; then
     sh -c "$hawiz_start" "$@"
-  elif [ "$(id -u)" = 0 ] && command -v runuser >/dev/null; then
+    return
+  fi
+  # runuser and su pass on the variables of this login's session. They lead to places that the user may not use.
+  hawiz_start='unset $(env | sed -n "s/^\(XDG_[A-Z_]*\)=.*/\1/p") DBUS_SESSION_BUS_ADDRESS SSH_AUTH_SOCK SSH_AGENT_PID \
+      KRB5CCNAME GNUPGHOME XAUTHORITY MAIL
+    [ -w "${TMPDIR:-${TMP:-/tmp}}" ] || unset TMPDIR TMP TEMP TEMPDIR
+    XDG_RUNTIME_DIR=/run/user/$(id -u)
+    if [ -d "$XDG_RUNTIME_DIR" ]; then export XDG_RUNTIME_DIR; else unset XDG_RUNTIME_DIR; fi
+    '$hawiz_start
+  if [ "$(id -u)" = 0 ] && command -v runuser >/dev/null; then
     runuser -u "$hawiz_user" -- sh -c "$hawiz_start" "$@"
   elif [ "$(id -u)" = 0 ] && command -v su >/dev/null; then
     su -s /bin/sh -c "$hawiz_start" "$hawiz_user" -- "$@"

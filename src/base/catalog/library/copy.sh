@@ -22,14 +22,19 @@ copy_is() {
   [ "$_is" = "$2" ] || { printf '%s is another one\n' "$1" >&2; return 1; }
 }
 copy_write() {
-  # FILE STATE: writes standard input (base64) into the file. The old one is kept
-  # beside it, as FILE.hawiz-old
+  # FILE STATE: writes standard input (base64) into the file. The old one is kept in the
+  # folder .hawiz-old beside it. Many programs read every file of a folder, but not such a folder
   file_open "$1"
   _mode=${2#* } _owner=${2##* }
   base64 -d >"$_d/new"
   _sum=$(sha256sum <"$_d/new")
   if [ "${_sum%% *}" != "${2%% *}" ]; then echo 'the file has changed on its node meanwhile' >&2; exit 1; fi
-  if [ -e "$_f" ]; then cp -p "$_f" "$_f.hawiz-old"; else (umask 077 && : >"$_f"); fi
+  if [ -e "$_f" ]; then
+    (umask 077 && mkdir -p "${_f%/*}/.hawiz-old")
+    cp -p "$_f" "${_f%/*}/.hawiz-old/"
+  else (umask 077 && : >"$_f"); fi
+  [ ! -e "$_f.hawiz-old" ] ||
+    echo "note: an earlier hawiz left $_f.hawiz-old; remove it if a program reads all files of that folder" >&2
   chown "$_owner" "$_f"
   chmod "${_mode%% *}" "$_f"
   file_write
@@ -39,13 +44,15 @@ copy_undo() {
   _f=$(readlink -f "$1")
   _was=$(printf '%s\n' "$2")
   if [ "$_was" = absent ]; then rm -f "$_f"; return; fi
-  if [ "$(copy_state "$_f.hawiz-old")" != "$_was" ]; then
-    printf '%s.hawiz-old is not the old file\n' "$_f" >&2
+  _kept=${_f%/*}/.hawiz-old/${_f##*/}
+  if [ "$(copy_state "$_kept")" != "$_was" ]; then
+    printf '%s is not the old file\n' "$_kept" >&2
     return 1
   fi
   _mode=${_was#* }
-  cat "$_f.hawiz-old" >"$_f"
+  cat "$_kept" >"$_f"
   chown "${_was##* }" "$_f"
   chmod "${_mode%% *}" "$_f"
-  rm "$_f.hawiz-old"
+  rm "$_kept"
+  rmdir "${_kept%/*}" 2>/dev/null || :
 }

@@ -43,8 +43,13 @@ haproxy_obeys() {
   _on=$1 _of=$2
   shift 2
   if [ -S "$_on" ] && [ ! -w "$_on" ]; then echo "this login may not write to $_on"; return 1; fi
-  _said=$(haproxy_ask "$_on" 'show cli level' 2>&1) || { printf '%s\n' "$_said"; return 4; }
-  case $_said in user | operator) echo "$_on has \`level $_said\`; a change needs \`level admin\`"; return 1 ;; esac
+  # `show cli level` came with 1.9. An order without a server changes nothing, but needs the level.
+  _said=$(haproxy_ask "$_on" 'show cli level' 2>/dev/null) || _said=$(haproxy_ask "$_on" 'set server' 2>&1) ||
+    case $_said in
+    "$_on: Permission denied") _said='user or operator' ;;
+    *) printf '%s\n' "$_said"; return 4 ;;
+    esac
+  case $_said in user* | operator) echo "$_on has \`level $_said\`; a change needs \`level admin\`"; return 1 ;; esac
   for _in; do
     _rows=$(haproxy_rows "$_on" "$_in" 2>&1) || { printf '%s\n' "$_rows"; return 4; }
     printf '%s\n' "$_rows" | awk -v s="$_of" '$1 == s { found = 1 } END { exit !found }' ||

@@ -16,7 +16,7 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-const FILES: [&str; 15] = [
+const FILES: [&str; 17] = [
     include_str!("values.sh"),
     include_str!("service.sh"),
     include_str!("network.sh"),
@@ -32,6 +32,8 @@ const FILES: [&str; 15] = [
     include_str!("haproxy.sh"),
     include_str!("peer_guard.sh"),
     include_str!("route.sh"),
+    include_str!("dns.sh"),
+    include_str!("pgbouncer.sh"),
 ];
 
 /// What the functions do that commands call directly: a name and a sentence without its subject on each line.

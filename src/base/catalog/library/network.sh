@@ -78,8 +78,11 @@ arping_free() {
   *Habets*) _o=$(arping -0 -c 3 -i "$2" "$1" 2>&1) || :
     case $_o in
     *' bytes from '*) _r=taken ;;
-    *' 0 packets received'*) _r=free ;;
+    *[1-9]' packets transmitted, 0 packets received'*) _r=free ;;
     *) _r='?' ;;
+    esac
+    # Unlike the others, it also asks where nobody can answer. $_l is from address_asked.
+    case $_r-$_l in free-*[\<,]NOARP[,\>]* | free-*'<LOOPBACK'*) _r='?' _o="$2 has no ARP: silence proves nothing" ;;
     esac ;;
   *) _r=0; _o=$(arping -D -c 3 -I "$2" "$1" 2>&1) || _r=$?
     case $_r-$_o in
@@ -213,6 +216,20 @@ not_announced() {
     echo "note: not announced ($_w); neighbours may look for the address at its old place for minutes" >&2 ;;
   esac
 }
+arping_announces() {
+  # COUNT ADDRESS DEV: tells the neighbours that it is here. They learn from the sender's address.
+  # Habets' arping takes that from -S, not from -U, and fails when nobody answers, which nobody should
+  case $(arping -V 2>&1) in
+  *Habets*) _o=$(arping -U -c "$1" -i "$3" -S "$2" "$2" 2>&1) || :
+    case $_o in
+    *[1-9]' packets transmitted'*) printf '%s\n' "$_o" ;;
+    *) printf '%s\n' "$_o" >&2
+      echo 'note: not announced (arping failed);' \
+        'neighbours may look for the address at its old place for minutes' >&2 ;;
+    esac ;;
+  *) arping -U -c "$1" -I "$3" "$2" || not_announced ;;
+  esac
+}
 address_at() {
   # ADDRESS/PREFIX DEV: is it there? If so, the other addresses of the
   # interface will stay when this one is removed: the kernel drops a primary
@@ -246,7 +263,7 @@ address_back() {
   routes_back "$1" "$2"
   case $1 in *:*) return ;; esac
   for _dev in $(printf '%s\n' "$2" | awk 'NF && !/^(lo|route:) / && !seen[$1]++ { print $1 }'); do
-    arping -U -c 3 -I "$_dev" "$1" || not_announced
+    arping_announces 3 "$1" "$_dev"
   done
 }
 place_back() {
@@ -307,7 +324,7 @@ announce_in_background() {
   command -v arping >/dev/null || { not_announced; return; }
   for _n in 1 2 3; do
     [ "$_n" = 1 ] || [ -n "$(address_list "$1" "$2")" ] || break
-    arping -U -c 1 -I "$2" "$1" &
+    arping_announces 1 "$1" "$2" &
     sleep 1
   done </dev/null >/dev/null 2>&1 &
 }

@@ -12,7 +12,9 @@ peer_guard_files() {
       esac
     done
     peer_guard_rules ) | sed 's/^/ /'
-  printf '%s\n' "/etc/systemd/system/${2%.service}.service.d/50-hawiz-guard-$1.conf" ' [Service]' \
+  printf '%s\n' "/etc/systemd/system/${2%.service}.service.d/50-hawiz-guard-$1.conf" ' [Unit]' \
+    ' # The peers cannot be asked before this node has its addresses.' \
+    ' Wants=network-online.target' ' After=network-online.target' ' [Service]' \
     " ExecStartPre=+/bin/sh /etc/hawiz/guard/$1"
 }
 peer_guard_rules() {

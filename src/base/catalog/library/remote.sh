@@ -20,7 +20,8 @@ http_answers() {
   # URL STATUS: does it answer with that status within 10 seconds?
   _r=0
   if command -v curl >/dev/null; then
-    _c=$(curl -sS -o /dev/null -m 10 -w '%{http_code}' "$1" 2>&1) || _r=$?
+    # ~/.curlrc could make it follow redirects, or fail on a status.
+    _c=$(curl --no-location --no-fail -sS -o /dev/null -m 10 -w '%{http_code}' "$1" 2>&1) || _r=$?
     case $_r in 7 | 28 | 52 | 56) printf 'no answer from %s\n' "$1"; return 1 ;; esac
   elif command -v wget >/dev/null; then
     _c=$(wget -S -O /dev/null -T 10 "$1" 2>&1) || :

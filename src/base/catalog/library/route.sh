@@ -1,39 +1,3 @@
-dns_record_is() {
-  # SERVER NAME ADDRESS: is this the name's only address of its family? Prints the
-  # records, a line each: TTL ADDRESS
-  case $3 in *:*) _type=AAAA ;; *) _type=A ;; esac
-  _o=$(dig "@$1" -q "$2." -t "$_type" +norecurse +noall +comments +answer +time=2 +tries=2 2>&1) ||
-    { printf '%s\n' "$_o" >&2; return 126; }
-  case $_o in
-  *'flags: qr aa'*) ;;
-  *) echo "$1 is not a name server of the zone of $2" >&2; return 126 ;;
-  esac
-  _o=$(printf '%s\n' "$_o" | awk -v t="$_type" '$4 == t { print $2, $5 }')
-  printf '%s\n' "$_o"
-  echo "$2 has" $(printf '%s\n' "${_o:-0 no address}" | cut -d ' ' -f 2-) >&2
-  [ "${_o#* }" = "$3" ]
-}
-dns_records_replace() {
-  # SERVER NAME ADDRESS [KEY]: replaces the name's records of this address family,
-  # in one update, by the lines of standard input: TTL ADDRESS
-  case $3 in *:*) _type=AAAA ;; *) _type=A ;; esac
-  { printf '%s\n' "server $1" "update delete $2. $_type"
-    awk -v n="$2." -v t="$_type" 'NF == 2 { print "update add", n, $1, t, $2 }'
-    echo send; } | nsupdate -t 10 ${4:+-k "$4"}
-}
-dns_update_fits() {
-  # SERVER NAME [KEY]: a guard. Does the server accept an update? This one has only
-  # a condition, so it changes nothing. A name with a CNAME can have no address
-  for _t in dig nsupdate; do
-    command -v "$_t" >/dev/null || { echo "$_t is missing: install bind9-dnsutils or bind-utils"; return 1; }
-  done
-  _o=$(printf '%s\n' "server $1" "prereq nxrrset $2. CNAME" send | nsupdate -t 5 ${3:+-k "$3"} 2>&1) && return
-  case $_o in
-  *YXRRSET*) echo "$2 is an alias (CNAME): remove it, or use the name that it leads to" ;;
-  *) printf '%s does not accept updates of %s: %s\n' "$1" "$2" "$(printf '%s\n' "$_o" | tail -n 1)" ;;
-  esac
-  return 1
-}
 haproxy_uses_only() {
   # SOCKET BACKEND SERVER: is it up, and are all others in maintenance? Prints those
   # that are not in maintenance, as NAME=STATE
@@ -56,75 +20,40 @@ haproxy_set_states() {
     haproxy_tell "$1" set server "$2/${_one%=*}" state "${_one##*=}" || return $?
   done
 }
-pgbouncer_console() {
-  # CONFIG COMMAND: what the admin console answers; 124: nothing within 5 seconds. The
-  # user that PgBouncer runs as needs no password at its socket
-  _at=$(awk -F '[ \t]*=[ \t]*' 'BEGIN { d = "/tmp"; p = 6432 } { gsub(/^[ \t]+|[ \t\r]+$/, "") }
-    $1 == "unix_socket_dir" { d = $2 } $1 == "listen_port" { p = $2 }
-    END { print d "/.s.PGSQL." p }' "$1") || return 126
-  [ -S "$_at" ] || { echo "PgBouncer does not run: there is no socket $_at" >&2; return 126; }
-  set -- timeout 5 psql -XAqw -h "${_at%/*}" -p "${_at##*.}" -U pgbouncer -d pgbouncer -c "$2"
-  if [ -O "$_at" ]; then "$@"; else runuser -u "$(stat -c %U "$_at")" -- "$@"; fi
+haproxy_out_of_reach() {
+  # SOCKET BACKEND is|is-not SERVER: prints the connections to these servers that the socket does
+  # not reach. After a reload the former process keeps its own; with nbproc each process does
+  _info=$(haproxy_ask "$1" 'show info') && _rows=$(haproxy_rows "$1" "$2") || return 126
+  _pid=$(printf '%s\n' "$_info" | sed -n 's/^Pid: //p')
+  printf '%s\n' "$_rows" | while read -r _name _runs _admin _weight _address _port; do
+    case $3-$_name in "is-not-$4") continue ;; is-not-* | "is-$4") ;; *) continue ;; esac
+    case $_address in *:*) _to="[$_address]" ;; [0-9]*) _to=$_address ;; *) continue ;; esac
+    case $_port in [1-9]*) _to="$_to and dport = :$_port" ;; esac
+    _open=$(ss -Htnp state established "dst $_to") || exit 126
+    _held=$(printf '%s\n' "$_open" | awk -v own="$_pid" 'match($0, /"hap[^"]*",pid=[0-9]+/) {
+        p = substr($0, RSTART, RLENGTH); sub(/.*=/, "", p); if (p != own && !seen[p]++) printf " %s", p }')
+    if [ -n "$_held" ]; then
+      printf '%s ' "A connection to $_name is left in a former process of HAProxy (PID$_held);" \
+        'end that process, or set hard-stop-after.'
+    elif printf '%s\n' "$_open" | grep -v users: | grep -q . && [ "$(id -u)" != 0 ] &&
+      haproxy_linked "$_address" "$_port"; then
+      printf '%s ' "A connection to $_name is left on this host, perhaps in a former process of HAProxy;" \
+        '`ss -tnp` shows root which one.'
+    fi
+  done
 }
-pgbouncer_column() {
-  # CONFIG DATABASE COLUMN: prints this value of SHOW DATABASES
-  _o=$(pgbouncer_console "$1" 'SHOW DATABASES') || return 126
-  printf '%s\n' "$_o" | awk -F '|' -v d="$2" -v c="$3" '
-    NR == 1 { for (i = 1; i <= NF; i++) if ($i == c) at = i }
-    NR > 1 && at && $1 == d { print $at; found = 1 }
-    END { exit !found }' || { echo "PgBouncer has no database $2" >&2; return 126; }
+haproxy_note_reach() {
+  # SOCKET BACKEND is|is-not SERVER: notes them. It is no failure: no order at the socket ends
+  # them, and they may belong to another backend
+  _left=$(haproxy_out_of_reach "$@" 2>/dev/null) ||
+    _left='Connections of a former process of HAProxy were not looked for; that needs `ss` (iproute2).'
+  _many=$(haproxy_ask "$1" 'show info' | awk '$1 == "Nbproc:" && $2 > 1 { print $2 }')
+  [ -z "$_many" ] || _left="HAProxy has $_many processes (nbproc), and $1 reaches only one. Use nbthread. $_left"
+  [ -z "$_left" ] || echo "note: $_left" >&2
 }
-pgbouncer_pool_is() {
-  # STATE CONFIG DATABASE: is it paused, or running?
-  _is=$(pgbouncer_column "$2" "$3" paused) || exit 126
-  case $_is in 0) _is=running ;; *) _is=paused ;; esac
-  echo "$3 is $_is"
-  [ "$_is" = "$1" ]
-}
-pgbouncer_pause_pool() {
-  # CONFIG DATABASE: lets new queries wait. The pause also holds if some connections
-  # to the server are still in use when the time is over
-  _r=0; pgbouncer_console "$1" "PAUSE \"$2\"" || _r=$?
-  [ "$_r" = 124 ] || return "$_r"
-  echo "note: clients of $2 still use the server after 5 seconds; they lose their connection when it stops" >&2
-}
-pgbouncer_resume_pool() {
-  # CONFIG DATABASE: ends a pause, if there is one
-  pgbouncer_pool_is running "$1" "$2" >/dev/null || pgbouncer_console "$1" "RESUME \"$2\""
-}
-pgbouncer_entry() {
-  # CONFIG DATABASE [HOST]: prints the host of the entry, or the whole text with this
-  # host in the entry. 1: there is no such entry with a host
-  awk -v d="$2" -v h="${3-}" '
-    /^[ \t]*\[/ { inside = $0 ~ /^[ \t]*\[databases\]/ }
-    { name = $0; sub(/[ \t]*=.*/, "", name); gsub(/^[ \t]+|["\047]/, "", name) }
-    inside && name == d && match($0, /[= \t]host[ \t]*=[ \t]*[^ \t\r]+/) {
-      old = substr($0, RSTART + 1, RLENGTH - 1); sub(/^host[ \t]*=[ \t]*/, "", old)
-      $0 = substr($0, 1, RSTART + RLENGTH - length(old) - 1) h substr($0, RSTART + RLENGTH) }
-    h != "" { print }
-    END { if (old == "") exit 1; if (h == "") print old }' "$1" ||
-    { echo "$1 needs a line \`$2 = host=...\` in [databases]" >&2; return 1; }
-}
-pgbouncer_host_is() {
-  # CONFIG DATABASE HOST: do the file and the running PgBouncer have this host? Prints
-  # that of the file
-  _written=$(pgbouncer_entry "$1" "$2") && _used=$(pgbouncer_column "$1" "$2" host) || return 126
-  printf '%s\n' "$_written"
-  echo "$2 uses $_used" >&2
-  [ "$_used" = "$3" ] && [ "$_written" = "$3" ]
-}
-pgbouncer_host_fits() {
-  # CONFIG DATABASE: a guard. Can the entry be changed, and does PgBouncer answer?
-  pgbouncer_entry "$1" "$2" 2>&1 >/dev/null || return 1
-  pgbouncer_column "$1" "$2" host 2>&1 >/dev/null || return 4
-  file_fits "$1"
-}
-pgbouncer_set_host() {
-  # CONFIG DATABASE HOST: writes the host into the entry and reloads. Without a pause,
-  # all connections are closed, because those to a dead server would fill the pool
-  file_edit "$1" pgbouncer_entry "$2" $3
-  pgbouncer_console "$1" RELOAD || return
-  if pgbouncer_pool_is running "$1" "$2" >/dev/null; then
-    pgbouncer_console "$1" "KILL \"$2\"" && pgbouncer_console "$1" "RESUME \"$2\""
-  fi
+haproxy_none_out_of_reach() {
+  # SOCKET BACKEND SERVER: has no former process a connection to it? What cannot be seen is noted
+  _left=$(haproxy_out_of_reach "$1" "$2" is "$3" 2>/dev/null) || _left=
+  case $_left in *'(PID '*) echo "$_left" >&2; return 1 ;; esac
+  haproxy_note_reach "$1" "$2" is "$3"
 }

@@ -1,0 +1,44 @@
+#!/bin/sh
+# The haproxy- operations with the HAProxy in PATH, before and after a reload. Tried with 1.8.0 and 2.6.
+# shellcheck source=tests/tools/lib.sh
+. "${0%/*}/lib.sh"
+python3 -c 'import socket, time
+held = [socket.create_server(("127.0.0.1", port), backlog=999) for port in (7001, 7002)]; time.sleep(3600)' &
+await listens :7002
+printf '%s\n' global "stats socket $dir/admin level admin" "stats socket $dir/operator level operator" 'maxconn 50' \
+  defaults 'timeout connect 1s' 'timeout client 1h' 'timeout server 1h' \
+  'listen db' 'bind 127.0.0.1:7000' 'server old 127.0.0.1:7001' 'server new 127.0.0.1:7002 disabled' \
+  'listen reads' 'bind 127.0.0.1:7010' 'server old 127.0.0.1:7001' >haproxy.cfg
+haproxy -D -p pid -f haproxy.cfg
+connections() { [ "$(ss -Htn state established 'dport = :7001' | grep -c .)" = "$1" ]; }
+connect() { python3 -c 'import socket, sys, time
+held = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); time.sleep(3600)' "$1" & }
+of() { echo "{ socket = '$dir/${2-admin}', backend = 'db', server = '$1' }"; }
+
+say "a socket that takes no orders is refused early"
+steps 4 "run.haproxy-only = $(of new operator)"
+says "a change needs \`level admin\`"
+
+say "connections of another backend or program are not named"
+connect 7000
+connect 7010
+connect 7001
+await connections 3
+steps 0 "run.haproxy-only = $(of new)" "check.haproxy-idle = $(of old)"
+never_says "note:"
+await connections 2
+
+say "a reload leaves connections with the former process"
+former=$(cat pid)
+haproxy -D -p pid -f haproxy.cfg -sf "$former"
+steps 0 "run.haproxy-only = $(of new)"
+says "A connection to old is left in a former process of HAProxy (PID $former)"
+steps 0 "run.haproxy-cut = $(of old)"
+says "(PID $former)"
+steps 4 "check.haproxy-idle = $(of old)"
+says "(PID $former)"
+kill "$former"
+await connections 1
+steps 0 "run.haproxy-only = $(of new)" "check.haproxy-idle = $(of old)"
+never_says "note:"
+say "well done"
