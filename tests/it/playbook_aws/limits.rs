@@ -68,31 +68,36 @@ fn what_would_keep_a_node_from_being_launched_is_found_before_the_upload() {
 
 #[test]
 fn an_image_that_boots_only_by_uefi_is_registered_for_it() {
-    let host = |boot_code: &str, table: &str| {
+    const EFI: &[u8] = b"\x28\x73\x2a\xc1\x1f\xf8\xd2\x11\xba\x4b\x00\xa0\xc9\x3e\xc9\x3b";
+    const BIOS: &[u8] = b"Hah!IdontNeedEFI";
+    let host = |boot_code: &str, table: &str, partitions: &[&[u8]]| {
         let cluster = control_host();
-        cluster.write_file("disk.raw", &format!("{boot_code:\0<512}{table:\0<512}"));
+        let mut disk = format!("{boot_code:\0<512}{table:\0<512}").into_bytes();
+        disk.extend(partitions.iter().flat_map(|kind| [kind, &[0; 112][..]].concat()));
+        fs::write(cluster.dir.join("disk.raw"), disk).expect("the folder is ours");
         cluster
     };
     let disk = "image=DIR/disk.raw";
-    for (boot_code, table, input, is_uefi) in [
-        ("", "EFI PART", "boot_mode=auto", true),
-        ("GRUB", "EFI PART", "boot_mode=auto", false),
-        ("", "", "boot_mode=auto", false),
-        ("GRUB", "EFI PART", "boot_mode=uefi", true),
-        ("", "EFI PART", "boot_mode=legacy-bios", false),
-        ("", "EFI PART", "architecture=aarch64", false),
+    for (boot_code, table, partitions, architecture, is_uefi) in [
+        ("", "EFI PART", &[EFI, BIOS][..], "x86_64", true),
+        ("left over", "EFI PART", &[EFI], "x86_64", true),
+        ("GRUB", "EFI PART", &[BIOS, EFI], "x86_64", false),
+        ("", "", &[], "x86_64", false),
+        ("", "EFI PART", &[EFI], "aarch64", false),
     ] {
-        let cluster = host(boot_code, table);
-        image(&cluster, &[disk, input]).exits_with(0);
-        assert_eq!(aws_calls(&cluster).contains("--boot-mode uefi"), is_uefi, "{boot_code} {table} {input}");
+        let cluster = host(boot_code, table, partitions);
+        image(&cluster, &[disk, &format!("architecture={architecture}")]).exits_with(0);
+        assert_eq!(aws_calls(&cluster).contains("--boot-mode uefi"), is_uefi, "{boot_code} {table} {architecture}");
     }
-    let cluster = host("", "EFI PART");
+    let cluster = host("", "EFI PART", &[EFI]);
     cluster.write_file("aws/version", "1.18.156");
     image(&cluster, &[disk]).exits_with(6).prints("too old for --boot-mode");
     assert!(!aws_calls(&cluster).contains("s3 cp"));
-    // An AMI with the wrong mode does not count as done.
-    image(&cluster, &[disk, "boot_mode=legacy-bios"]).exits_with(0);
+    // An AMI of this image counts as done only with the right mode.
     cluster.write_file("aws/version", "2.9.19");
+    image(&cluster, &[disk]).exits_with(0);
+    image(&cluster, &[disk]).exits_with(0);
+    cluster.write_file("aws/images", &state(&cluster, "aws/images").replace(" uefi", ""));
     image(&cluster, &[disk]).exits_with(4).prints("ami-1 has this name and boots by BIOS");
 }
 
