@@ -43,6 +43,8 @@ fn every_procedure_is_planned_and_the_translation_is_not_stale() {
     let zone = zone(&THREE);
     let ended = zone.cluster.hawiz(&["validate", "hawiz.toml"]).exits_with(0);
     assert!(ended.out.ends_with("15 procedures can be planned\n"), "{}", ended.out);
+    let example = zone.cluster.hawiz(&["validate", &format!("{root}/examples/brest/hawiz.toml")]).exits_with(0);
+    assert!(!example.err.contains("warning"), "{}", example.err);
     let said = zone.cluster.hawiz(&["validate", &format!("{root}/playbooks/brest.toml")]).exits_with(0);
     assert!(!said.err.contains("error:") && !said.err.contains("brest.ru.toml"), "{}", said.err);
     assert_eq!(
@@ -208,7 +210,7 @@ fn three_of_five_fail_over_when_a_second_server_is_attested_as_off() {
     zone.kill("front5");
     let two = [&vouched[..], &["--attest", "front5"], &yes].concat();
     zone.cluster.hawiz(&two).exits_with(4).prints("true on 2 of 5 nodes, wanted more than half");
-    assert_eq!(zone.holders(), [""; 0]);
+    assert_eq!(zone.holders(), ["front2"], "a leader stays one without a majority");
 }
 
 /// The gates of the two procedures that destroy something.
@@ -479,6 +481,95 @@ fn servers_whose_service_was_stopped_return_though_they_are_the_majority() {
     // A database is replaced only where a majority has a better one.
     zone.kill("front3");
     zone.cluster.hawiz(&["run", "return", "--on", "front2", "--set", "resync=true", "--yes"]).exits_with(4);
+}
+
+/// The shipped playbook with the waits for what never comes cut short.
+fn impatient(zone: &Zone) {
+    let shipped = format!("{}/playbooks/brest.toml", env!("CARGO_MANIFEST_DIR"));
+    let text = std::fs::read_to_string(&shipped).expect("it is shipped");
+    zone.cluster.write_file("impatient.toml", &text.replace("= \"3m\"", "= \"1s\"").replace("= \"20s\"", "= \"1s\""));
+    let site = std::fs::read_to_string(zone.cluster.dir.join("hawiz.toml")).expect("it was written");
+    zone.cluster.write_file("hawiz.toml", &site.replace(&shipped, "impatient.toml"));
+}
+
+#[test]
+fn a_follower_that_cannot_catch_up_is_not_in_order_and_nobody_relies_on_it() {
+    let zone = meshed_zone(&THREE);
+    impatient(&zone);
+    zone.cluster.write_file("w/front3/database", "old");
+    let refused = |args: &[&str]| on_one_line(zone.cluster.hawiz(args).exits_with(4));
+    refused(&["status"]).prints("front3: behind");
+    refused(&["run", "return", "--on", "front3", "--yes"]).prints("--set resync=true");
+    refused(&["failover", "--from", "front1", "--yes"]).prints("http://front3:2633/RPC2 is behind");
+    answers(&zone, &LEAVE.replace("NODE", "front2"));
+    refused(&["run", "remove-server", "--on", "front2", "--set", "parity=any", "--yes", "--answers", "answers.toml"])
+        .prints("http://front3:2633/RPC2 is behind");
+    assert_eq!(zone.changes(), [""; 0]);
+}
+
+#[test]
+fn a_new_leader_whose_only_follower_is_behind_is_no_success_and_gives_it_its_database() {
+    let zone = meshed_zone(&THREE);
+    impatient(&zone);
+    zone.cluster.write_file("w/front3/database", "old");
+    zone.kill("front1");
+    answers(
+        &zone,
+        "[gates]\n\"failover/is-from-off\" = \"front1\"\n\"copy-database/replace-the-database-of-target\" = \"front3\"\n\
+         [manual]\n\"failover/is-from-off/isolated\" = \"done\"\n",
+    );
+    let yes = ["--yes", "--answers", "answers.toml"];
+    let lost = [&["failover", "--from", "front1", "--unplanned"][..], &yes].concat();
+    on_one_line(zone.cluster.hawiz(&lost).exits_with(6)).prints("1 of 3 lead or follow").prints("--set resync=true");
+    assert_eq!(zone.holders(), ["front2"]);
+    let resync = ["run", "return", "--on", "front3", "--set", "resync=true", "--attest", "front1"];
+    zone.cluster.hawiz(&[&resync[..], &yes].concat()).exits_with(0).prints("2 of 3 run");
+    assert!(zone.changes().contains(&"front2: systemctl restart opennebula".into()), "{:?}", zone.changes());
+    assert_eq!(zone.holders(), [zone.leader()]);
+    assert_eq!(zone.saved("front3"), ["old"]);
+}
+
+#[test]
+fn a_leader_without_a_majority_is_not_taken_for_a_zone_that_works() {
+    let nodes = ["front1", "front2", "front3", "front4", "front5"];
+    let zone = zone_of(5, &nodes).meshed_zone();
+    impatient(&zone);
+    for node in &nodes[1..] {
+        std::fs::remove_file(zone.cluster.dir.join(format!("w/{node}/active-opennebula"))).expect("it ran");
+    }
+    zone.cluster.hawiz(&["run", "return", "--on", "front2", "--yes"]).exits_with(0).prints("alone");
+    assert_eq!(zone.leader(), "front1");
+    zone.cluster.hawiz(&["run", "address", "--yes"]).exits_with(4).prints("2 of 5 lead or follow");
+    let resync = ["run", "return", "--on", "front2", "--set", "resync=true", "--yes"];
+    zone.cluster.hawiz(&resync).exits_with(4).prints("2 of 5 are in the term of the leader");
+}
+
+#[test]
+fn status_says_that_a_stopped_server_holds_the_address() {
+    let zone = meshed_zone(&THREE);
+    std::fs::remove_file(zone.cluster.dir.join("w/front3/active-opennebula")).expect("it ran");
+    zone.cluster.write_file("w/front3/float", "");
+    on_one_line(zone.cluster.hawiz(&["status"]).exits_with(4)).prints("and only then front1 ✓ front2 ✓ front3 ✗");
+}
+
+#[test]
+fn the_neighbours_learn_the_new_leader_from_habets_arping_too() {
+    let zone = meshed_zone(&THREE);
+    zone.cluster.write_file("w/front2/habets", "");
+    let said = zone.cluster.hawiz(&["failover", "--from", "front1", "--yes", "-v"]).exits_with(0);
+    assert!(!said.out.contains("not announced"), "{}", said.out);
+    assert_eq!(std::fs::read_to_string(zone.cluster.dir.join("w/neighbour")).expect("it was told"), "front2\n");
+}
+
+#[test]
+fn a_removed_server_that_runs_alone_can_be_added_again() {
+    let zone = zone_of(4, &FOUR).meshed_zone();
+    answers(&zone, &[&LEAVE.replace("NODE", "front4"), &JOIN[8..]].concat());
+    let yes = ["--on", "front4", "--set", "parity=any", "--yes", "--answers", "answers.toml"];
+    zone.cluster.hawiz(&[&["run", "remove-server"][..], &yes].concat()).exits_with(0);
+    zone.cluster.write_file("w/front4/active-opennebula", "");
+    zone.cluster.hawiz(&[&["run", "add-server"][..], &yes].concat()).exits_with(0);
+    assert_eq!(zone.members(), FOUR);
 }
 
 #[test]

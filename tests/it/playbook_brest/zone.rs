@@ -60,7 +60,6 @@ pub fn zone_of(members: usize, nodes: &[&str]) -> Zone {
         symlink("standin", cluster.dir.join("bin").join(name)).expect("a fresh folder");
     }
     fs::create_dir_all(cluster.dir.join("w/zone")).expect("the folder is ours");
-    cluster.write_file("w/zone/next", &format!("{members}\n"));
     cluster.write_file("w/zone/leader", "front1\n");
     let mut servers = String::new();
     for (id, node) in ALL[..members].iter().enumerate() {
