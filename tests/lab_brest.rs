@@ -289,6 +289,32 @@ fn another_leads_after_a_power_cut_and_the_lost_one_returns_without_the_address(
     assert_eq!(zone.holders(), [""; 0]);
 }
 
+#[test]
+fn a_server_that_was_away_longer_than_the_log_is_kept_is_behind_until_it_gets_the_database() {
+    if !support::is_long_test_wanted() {
+        return;
+    }
+    let test = "a_server_that_was_away_longer_than_the_log_is_kept_is_behind_until_it_gets_the_database";
+    let Some(zone) = Zone::made(test) else { return };
+    let leader = zone.leader();
+    let away = *ALL[..3].iter().find(|n| **n != leader).expect("there are three");
+    zone.lab.on(leader, "printf 'RAFT = [\\n  LOG_RETENTION = 2\\n]\\n' >>/etc/one/one.d/raft.conf");
+    zone.lab.on(away, "systemctl stop opennebula");
+    zone.lab.on(leader, "for name in a b c last; do onezone rename 0 $name; done");
+    zone.lab.on(away, "systemctl start opennebula");
+    assert!(zone.states(leader).contains(&(away.into(), "follower".into())));
+    zone.say(&["status"]).exits_with(4).prints(&format!("{away}: behind"));
+    zone.say(&["failover", "--from", leader, "--yes"]).exits_with(4).prints("nothing was changed");
+
+    let answers = zone.answers(&format!("[gates]\n\"copy-database/replace-the-database-of-target\" = \"{away}\"\n"));
+    zone.say(&["run", "return", "--on", away, "--set", "resync=true", "--yes", "--answers", &answers]).exits_with(0);
+    assert_eq!(zone.lab.on(away, "onezone show 0 | awk '$1 == \"NAME\" { print $3 }'"), "last");
+    // It also gets what is changed afterwards.
+    zone.lab.on(leader, "onezone rename 0 later");
+    zone.settles(PATIENCE);
+    zone.say(&["status"]).exits_with(0);
+}
+
 // ------------------------------------------------------------ gone for good
 
 #[test]

@@ -81,7 +81,7 @@ impl Zone {
             kept
         });
         std::fs::write(at.join("three.toml"), three.collect::<Vec<_>>().join("\n")).expect("the run is ours");
-        // Its unit is active as soon as it starts; it answers when its database does.
+        // It answers when its database does.
         let until = Instant::now() + PATIENCE;
         for node in ALL {
             while !lab.inside(node, "onezone show 0").status.success() {

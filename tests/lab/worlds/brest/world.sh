@@ -26,7 +26,7 @@ furnish() { # node root
   echo 'AstraMode on' >"$2/etc/apache2/astramode.conf"
   # (What the shared storage looks like; nobody writes there.)
   echo 'storage:/one /var/lib/one/datastores tmpfs defaults 0 0' >"$2/etc/fstab"
-  for name in oned onezone onedb brestcloud-raft-configure; do ln -s one-standin "$2/usr/local/sbin/$name"; done
+  for name in oned follower_cleanup onezone onedb brestcloud-raft-configure; do ln -s one-standin "$2/usr/local/sbin/$name"; done
   wants=$2/etc/systemd/system/multi-user.target.wants
   mkdir -p "$wants"
   for unit in opennebula opennebula-sunstone lab-database; do ln -s "/etc/systemd/system/$unit.service" "$wants/"; done
