@@ -6,7 +6,7 @@
 
 use super::{Engine, EngineResult, Halt};
 use crate::node_client::{Greeting, LockResult, Unreachable, closed, cuts_itself_off};
-use crate::plan::{Location, Step, StepKind, TrueOn};
+use crate::plan::{Location, Procedure, Step, StepKind, TrueOn};
 use crate::records::event::{Event, Verdict};
 use crate::shell::quote_text;
 use crate::suggestion::{Hint, SuggestedCommand};
@@ -312,6 +312,13 @@ impl Engine<'_> {
         })
     }
 
+    /// Whether a later run only deactivated a peer of this setup, which its rollback may need. The node
+    /// knows only the run's id: `DATE-TIME-PROCEDURE-TARGET-RANDOM`.
+    fn makes_way(&self, node: &str, later: &str) -> bool {
+        let is_peer = self.plan.procedure == Procedure::Setup && self.plan.target.as_deref() != Some(node);
+        is_peer && later.split('-').nth(2) == Some(Procedure::Deactivate.as_str())
+    }
+
     fn record_lock(&mut self, node: &str, mut lock_result: Result<LockResult, Unreachable>) -> EngineResult {
         let (run, holder) = (self.state.run.clone(), self.options.holder.clone());
         if let Ok(LockResult::Held(_)) = lock_result {
@@ -334,7 +341,9 @@ impl Engine<'_> {
                 self.record(Event::NodeLocked { node: node.into(), generation })?;
                 // This machine may belong to many systems.
                 let is_concerned = node != "here" && self.state.has_changed_anything();
-                if let Some(later) = self.client.later_runs(node).pop().filter(|_| is_concerned) {
+                let mut later_runs = self.client.later_runs(node);
+                later_runs.retain(|later| is_concerned && !self.makes_way(node, later));
+                if let Some(later) = later_runs.pop() {
                     let later = quote_text(&later);
                     let command = SuggestedCommand::for_site(format!("resume {later} --from {node}"));
                     self.add_hint(Hint::command("to continue that run from here", command));

@@ -137,9 +137,16 @@ fn last_touches(all: &[Loaded]) -> Vec<Touch<'_>> {
 fn later_than((own_run, own_changes): &Loaded, nodes: &[String], changes: &[Touch]) -> Option<String> {
     let own_changes = own_changes.as_ref()?;
     let since = |node: &String| own_changes.get(node).unwrap_or(&own_run.started).as_str();
+    // A node that is not set up yet may run a service of its own. Its deactivation is what allows the
+    // rollback of another node's setup.
+    let makes_way = |run: &RunSummary, node: &String| {
+        own_run.procedure == Procedure::Setup
+            && run.procedure == Procedure::Deactivate
+            && !own_changes.contains_key(node)
+    };
     let is_later = |(utc, other_node, run): &&Touch| {
-        run.id != own_run.id
-            && nodes.iter().any(|n| *utc > since(n) && own_run.system.shares(n, &run.system, other_node))
+        let is_shared = |n: &String| own_run.system.shares(n, &run.system, other_node) && !makes_way(run, n);
+        run.id != own_run.id && nodes.iter().any(|n| *utc > since(n) && is_shared(n))
     };
     let first = nodes.iter().map(since).min()?;
     changes.iter().take_while(|(utc, ..)| *utc > first).find(is_later).map(|(.., run)| run.id.clone())

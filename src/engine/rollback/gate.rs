@@ -9,8 +9,9 @@ use crate::gate::MAX_ANSWER_AGE;
 use crate::plan::{Gate, Plan, Procedure, Step, StepKind};
 use crate::question::ROLLBACK_GATE;
 use crate::question::{Answer, Question};
-use crate::records::event::Event;
+use crate::records::event::{Event, PeerStatus};
 use crate::records::run_state::RunState;
+use crate::suggestion::{Hint, SuggestedCommand};
 use crate::{Engine, EngineResult, Halt};
 
 /// Whether the undo of a step makes a node active or gives it an exclusive resource.
@@ -72,12 +73,30 @@ impl Engine<'_> {
             return Ok(true);
         }
         match (&active, source) {
-            (Some(_), None) => self.prove_peers(false)?,
+            (Some(node), None) => self.prove_peers(false).inspect_err(|_| self.advise_on_active_peers(node))?,
             // The target is proven inactive after its changes are undone.
             (Some(_), Some(_)) => self.prove_bystanders()?,
             (None, _) => {}
         }
         self.ask_rollback_gate(steps, active)
+    }
+
+    /// Says what must stop before the rollback can make `node` active again.
+    fn advise_on_active_peers(&mut self, node: &str) {
+        let is_active = |(_, status): &(&String, &PeerStatus)| matches!(status, PeerStatus::Active(_));
+        let peers: Vec<String> = self.peers.status.iter().filter(is_active).map(|(peer, _)| peer.clone()).collect();
+        for peer in &peers {
+            let first = format!("the rollback makes {node} active again. If {peer} may stop");
+            // After any other run, a deactivation would supersede the one that is to be undone.
+            if self.plan.procedure == Procedure::Setup {
+                self.add_hint(Hint::command(first, SuggestedCommand::for_site(format!("deactivate --on {peer}"))));
+            } else {
+                self.add_hint(format!("{first}, end by hand what was found there"));
+            }
+        }
+        if !peers.is_empty() {
+            self.add_hint(Hint::command("and then", SuggestedCommand::for_run("rollback", &self.state.run)));
+        }
     }
 
     /// Asks from the failure menu whether to undo. If the operator declines, the menu is shown
