@@ -53,7 +53,10 @@ fn an_active_node_hands_over_to_the_other_one() {
     lab.is_active("xcatmn2");
     lab.only("xcatmn2");
     assert_eq!(lab.on("xcatmn2", "/opt/xcat/sbin/tab \"SELECT value FROM site WHERE key = 'written'\""), "on xcatmn1");
-    assert_eq!(lab.on("xcatmn2", "/opt/xcat/sbin/tab 'SELECT mgtifname FROM networks'"), "eth0:0");
+    assert_eq!(
+        lab.on("xcatmn2", "/opt/xcat/bin/lsdef -t network -i mgtifname -c"),
+        "10_0_0_0-255_0_0_0: mgtifname=eth0:0"
+    );
     assert_eq!(lab.on("xcatmn2", "systemctl is-active conserver"), "active", "as xcatmn1 had noted");
     lab.is_inactive("xcatmn1");
 

@@ -9,8 +9,10 @@
 //! skipped with a message, by name.
 
 mod compare;
+mod copies;
 mod sandbox;
 mod shared;
+mod tables;
 
 use crate::support::every;
 use sandbox::{Prompt, RunResult, Sandbox, StopMethod};
@@ -37,8 +39,12 @@ const DIFFERENT: &[(&str, &str)] = &[
     ("d-wrong5-then-Y", "As a-wrong5-shared."),
     (
         "s-second-node-cert-missing",
-        "It wants a failure after the data was linked. The share's /etc/xcat has nothing but a part of what this node has, \
-         as a copy that broke off: that is refused before the first change.",
+        "It wants a failure after the data was linked. The share has no certificate: that is refused before the first change.",
+    ),
+    (
+        "s-missing-n",
+        "It wants a usage error because the name is missing. hawiz takes the name from the certificate; this node has neither \
+         that nor any other data of xCAT, and is refused.",
     ),
 ];
 
@@ -356,14 +362,23 @@ fn every_recorded_scenario_goes_as_wanted_or_differs_for_a_reason_in_the_table()
 }
 
 /// `flow-rerun-all-done` was recorded without the shared directories and with another mgtifname than its active primary
-/// would have: it is completed from the base world, since a program that looks must find what is said to be there.
+/// would have: it is completed from the base world, since a program that looks must find what is said to be there. The share of
+/// a second node gets the marks that hawiz leaves when it sets up the first one.
 fn complete_scenario(mut flow: Value) -> Value {
     if flow["name"] == "flow-rerun-all-done" {
         let base = scenario("a-yyy-conserver");
         for part in ["files", "symlinks", "modes", "sh"] {
             flow["stubs"][part] = base["stubs"][part].clone();
         }
-        flow["stubs"]["state"].as_object_mut().expect("a table").remove("network");
+        let vip = "10.5.106.7";
+        let network =
+            serde_json::json!({"mgtifname": "eth0:0", "tftpserver": vip, "ntpservers": vip, "logservers": vip});
+        flow["stubs"]["state"]["network"] = serde_json::json!({"10_0_0_0-255_0_0_0": network});
+    }
+    if text(&flow["name"]).starts_with("s-second-node") {
+        for dir in ["/install", "/etc/xcat", "/root/.xcat", "/tftpboot", "/var/lib/pgsql"] {
+            flow["stubs"]["files"][format!("/HA{dir}/.hawiz-copy")] = "from xcatmn1 1 33\nat 2018-06-24 22:13\n".into();
+        }
     }
     flow
 }

@@ -103,6 +103,7 @@ impl Sandbox {
         }
         put(&stub.join("bin/.stub"), include_str!("../../xcat/stubs/stub"));
         mode(&stub.join("bin/.stub"), 0o755);
+        put(&stub.join("bin/.xcat"), include_str!("../../xcat/stubs/xcat.sh"));
         for name in include_str!("../../xcat/stubs/names").split_whitespace() {
             symlink(".stub", stub.join("bin").join(name)).expect("the folder is new");
         }
@@ -122,6 +123,10 @@ impl Sandbox {
         }
         let default = serde_json::json!({"10_0_0_0-255_0_0_0": {"mgtifname": "eth0:0"}});
         for (object, attributes) in table(state.get("network").unwrap_or(&default)) {
+            // xCAT names a network after its address and mask.
+            for (key, value) in ["net", "mask"].iter().zip(object.split('-')) {
+                put(&stub.join(format!("state/shared/xcat/network/{object}/{key}")), &value.replace('_', "."));
+            }
             for (key, value) in table(attributes) {
                 put(&stub.join(format!("state/shared/xcat/network/{object}/{key}")), text(value));
             }

@@ -9,7 +9,7 @@ use super::{changes, namespaces_permitted, scenario, site, two};
 use std::time::Duration;
 
 /// xcatmn2, a standby whose share has a note of xcatmn1.
-fn standby(name: &str, inputs: &[(&str, String)]) -> Sandbox {
+pub(super) fn standby(name: &str, inputs: &[(&str, String)]) -> Sandbox {
     let mut sandbox = Sandbox::prepare(&scenario("na-ok"), name);
     sandbox.env.push(("STUB_HOST".into(), "xcatmn2".into()));
     let inputs = [&[("vip", "10.5.106.7".to_string())], inputs].concat();
@@ -17,12 +17,12 @@ fn standby(name: &str, inputs: &[(&str, String)]) -> Sandbox {
     sandbox
 }
 
-fn hawiz(sandbox: &Sandbox, line: &str) -> (Option<i32>, String) {
+pub(super) fn hawiz(sandbox: &Sandbox, line: &str) -> (Option<i32>, String) {
     let ran = sandbox.run(&["sh", "-c", line], Duration::from_secs(100), StopMethod::Terminate);
     (ran.code, ran.stdout + &ran.screen)
 }
 
-const ACTIVATE: &str = "exec /opt/hawiz/hawiz activate --yes -v";
+pub(super) const ACTIVATE: &str = "exec /opt/hawiz/hawiz activate --yes -v";
 
 #[test]
 fn a_network_that_xcat_does_not_have_is_refused_before_a_service_starts() {
@@ -31,8 +31,6 @@ fn a_network_that_xcat_does_not_have_is_refused_before_a_service_starts() {
     }
     let sandbox = standby("networks", &[]);
     sandbox.write("/HA/etc/xcat/hawiz-tables", "domain cluster.com\nnetwork 10_9 eth0\nhosts -\nby xcatmn1\n");
-    // As long as xcatd does not run, no command of xCAT's answers.
-    sandbox.write("/stub/rules", "lsdef * ;; rc=1 ;; err=Error: Unable to open socket connection to xcatd daemon\\n\n");
     let (code, said) = hawiz(&sandbox, ACTIVATE);
     assert_eq!(code, Some(4), "{said}");
     assert!(said.contains("networks table has no 10_0_0_0-255_0_0_0, but 10_9"), "{said}");
@@ -92,7 +90,7 @@ fn a_failover_compares_the_hosts_before_the_other_node_gives_anything_up() {
         return;
     }
     let sandbox = standby("failover", &[("hosts", "keep".to_string())]);
-    sandbox.write("/stub/rules", "lsdef -t node ;; out=cn1  (node)\\nxcatmn1-p  (node)\\n\n");
+    sandbox.write("/stub/state/shared/xcat/node/cn1/groups", "all");
     let (code, said) = hawiz(&sandbox, "exec /opt/hawiz/hawiz activate --on xcatmn1 --yes");
     assert_eq!(code, Some(0), "{said}");
     sandbox.clear_trace();

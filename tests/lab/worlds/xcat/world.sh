@@ -18,7 +18,17 @@ furnish_run() { # run
   cp -a "$lab_layer/var/lib/postgresql" "$share/var/lib/"
   echo 'Pg:dbname=xcatdb;host=10.5.106.7|xcatadm|secret' >"$share/etc/xcat/cfgloc"
 }
+furnish_xcat() { # root
+  cp "$here/../xcat/stubs/xcat.sh" "$1/opt/xcat/lib/"
+  mkdir -p "$1/opt/xcat/bin"
+  for name in lsxcatd lsdef chdef mkdef rmdef nodeset makehosts makedns makedhcp makeconservercf makegocons; do
+    ln -s ../lib/command "$1/opt/xcat/bin/$name"
+  done
+}
 furnish() { # node root
+  furnish_xcat "$2"
+  # The world `document` has the web server.
+  ln -s /dev/null "$2/etc/systemd/system/apache2.service"
   printf '%s\n' '127.0.0.1 localhost' '10.5.106.7 xcatmn1 xcatmn1.cluster.com' '10.5.106.70 mn70' '10.5.106.5 xcatmn2' >"$2/etc/hosts"
   printf 'search cluster.com\nnameserver 10.5.106.1' >"$2/etc/resolv.conf"
   mkdir -p "$2/HA"
