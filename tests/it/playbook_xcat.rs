@@ -43,8 +43,7 @@ const DIFFERENT: &[(&str, &str)] = &[
     ),
     (
         "s-missing-n",
-        "It wants a usage error because the name is missing. hawiz takes the name from the certificate; this node has neither \
-         that nor any other data of xCAT, and is refused.",
+        "It wants a usage error because the name is missing. hawiz takes the name from the certificate.",
     ),
 ];
 

@@ -178,7 +178,7 @@ xcat_command() {
     makeconservercf) echo "master $(hostname)" >/etc/conserver.cf; if [ -x /etc/init.d/conserver ]; then unit restart conserver || :; fi ;;
     makegocons)
       has_unit goconserver || { echo "Error: goconserver is not installed." >&2; return 1; }
-      unit enable goconserver && unit restart goconserver ;;
+      unit enable goconserver && unit start goconserver ;;
     *) "xcat_$command" "$@" ;;
   esac
 }
