@@ -951,7 +951,7 @@ fn a_missing_program_is_a_no_in_every_shell() {
         assert!(!w.dir.join("started").exists());
         // A built-in, a function, a folder and a file without the right to execute it are no programs.
         let plain = w.file("bin/folder/plain", "").display().to_string();
-        for name in ["cd", "program_is_executable", "folder", &plain, "/no such/program"] {
+        for name in ["cd", "_program_is_executable", "folder", &plain, "/no such/program"] {
             w.expect(&program(name), 1, "there is no program");
         }
     }

@@ -131,7 +131,7 @@ pub(super) fn spare(p: &Server, fill: &dyn ParamResolver) -> Result<Value, Strin
     look(p, fill, "haproxy_spare")
 }
 pub(super) fn idle(p: &Server, fill: &dyn ParamResolver) -> Result<Value, String> {
-    Ok(args(p, fill)?.fill_look(&format!("{IDLE} &&\n  haproxy_none_out_of_reach @socket@ @backend@ @server@")))
+    Ok(args(p, fill)?.fill_look(&format!("{IDLE} &&\n  _haproxy_none_out_of_reach @socket@ @backend@ @server@")))
 }
 
 const IDLE: &str = "haproxy_idle @socket@ @backend@ @server@";
@@ -181,7 +181,7 @@ pub(super) fn cut(p: &Server, fill: &dyn ParamResolver) -> Result<Recipe, String
     let run = args.fill_change("haproxy_tell @socket@ shutdown sessions server @backend@/@server@");
     let undo = RecipeUndo::None("what was cut is opened anew by its client".into());
     let guard = Some(args.fill_look(&format!("{OBEYS} @backend@")));
-    let done = args.fill_look(&format!("{IDLE} &&\n  haproxy_note_reach @socket@ @backend@ is @server@"));
+    let done = args.fill_look(&format!("{IDLE} &&\n  _haproxy_note_reach @socket@ @backend@ is @server@"));
     Ok(Recipe { guard, ..Recipe::plain(done, run, undo) })
 }
 

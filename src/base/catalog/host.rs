@@ -64,7 +64,7 @@ pub(super) fn program(p: &Program, fill: &dyn ParamResolver) -> Result<Value, St
     if let Some(path) = known.filter(|name| is_path && !name.starts_with('/')) {
         return Err(format!("`name` is neither a plain name nor an absolute path: {path}"));
     }
-    Ok(args.fill_look("program_is_executable @name@"))
+    Ok(args.fill_look("_program_is_executable @name@"))
 }
 
 pub(super) fn package(p: &Package, fill: &dyn ParamResolver) -> Result<Value, String> {

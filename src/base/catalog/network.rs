@@ -134,7 +134,7 @@ ANNOUNCEip -6 addr add @address@/@prefix@ dev @dev@
 address_settled @address@/@prefix@ @dev@
 ";
 /// A missing announcement is reported, but is no failure.
-const ANNOUNCE_4: &str = "arping_announces 3 @address@ @dev@\n";
+const ANNOUNCE_4: &str = "_arping_announces 3 @address@ @dev@\n";
 const ANNOUNCE_6: &str = "kernel_announces @dev@\n";
 const REMOVE_4: &str = "address_at @address@/@prefix@ @dev@ || exit 0\nip addr del @address@/@prefix@ dev @dev@";
 const REMOVE_6: &str = "address_at @address@/@prefix@ @dev@ || exit 0\nip -6 addr del @address@/@prefix@ dev @dev@";

@@ -57,7 +57,7 @@ pub(super) fn dns_record(p: &DnsRecord, fill: &dyn ParamResolver) -> Result<Reci
     let replace = format!("dns_records_replace @server@ @name@ @address@{key}");
     Ok(Recipe::plain(
         args.fill_look(&format!("dns_record_is @server@ @name@ @address@ @ttl@{key}")),
-        args.fill_change(&format!("dns_record_set @server@ @name@ @address@ @ttl@{key}")),
+        args.fill_change(&format!("_dns_record_set @server@ @name@ @address@ @ttl@{key}")),
         RecipeUndo::Run(args.fill_change(&format!("printf '%s\\n' \"$before\" | {replace}"))),
     )
     .guarded(args.fill_look(&format!("dns_update_fits @server@ @name@{key}"))))
@@ -76,7 +76,7 @@ pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe,
     let (kept, keep) = (then("haproxy_kept"), then("haproxy_keep"));
     Ok(Recipe::plain(
         args.fill_look(&format!(
-            "haproxy_uses_only @socket@ @backend@ @server@{kept} &&\n  haproxy_note_reach @socket@ @backend@ is-not @server@"
+            "haproxy_uses_only @socket@ @backend@ @server@{kept} &&\n  _haproxy_note_reach @socket@ @backend@ is-not @server@"
         )),
         args.fill_change(&format!("haproxy_set_states @socket@ @backend@ @server@=ready{keep}")),
         RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep}"))),
@@ -84,15 +84,15 @@ pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe,
     .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@")))
 }
 
-const PAUSE: &str = "pgbouncer_each @config@ pgbouncer_pause_pool @database@";
-const RESUME: &str = "pgbouncer_each @config@ pgbouncer_resume_pool @database@";
+const PAUSE: &str = "_pgbouncer_each @config@ pgbouncer_pause_pool @database@";
+const RESUME: &str = "_pgbouncer_each @config@ pgbouncer_resume_pool @database@";
 
 fn pause_or_resume(p: &Pool, fill: &dyn ParamResolver, state: &str, [run, undo]: [&str; 2]) -> Result<Recipe, String> {
     let mut args = CheckedParams::new(fill);
     args.take_param("config", &p.config, ParamShape::Path)?;
     args.take_param("database", &p.database, ParamShape::NameOrStar)?;
     let done = args.fill_look(&format!("pgbouncer_pool_is {state} @config@ @database@"));
-    let guard = args.fill_look("pgbouncer_each @config@ pgbouncer_column @database@ paused 2>&1 >/dev/null || exit 4");
+    let guard = args.fill_look("_pgbouncer_each @config@ pgbouncer_column @database@ paused 2>&1 >/dev/null || exit 4");
     Ok(Recipe::plain(done, args.fill_change(run), RecipeUndo::Run(args.fill_change(undo))).guarded(guard))
 }
 
@@ -109,10 +109,10 @@ pub(super) fn pgbouncer_host(p: &PoolHost, fill: &dyn ParamResolver) -> Result<R
     args.take_param("config", &p.config, ParamShape::Path)?;
     args.take_list("database", &p.database, ParamShape::NameOrStar)?;
     args.take_param("host", &p.host, ParamShape::Host)?;
-    let set = |host: &str| args.fill_change(&format!("pgbouncer_each @config@ pgbouncer_set_host {host} @database@"));
+    let set = |host: &str| args.fill_change(&format!("_pgbouncer_each @config@ pgbouncer_set_host {host} @database@"));
     let done = args.fill_look("pgbouncer_host_is @config@ @host@ @database@");
     let guard = args.fill_look(
-        "pgbouncer_processes @config@ 2>&1 >/dev/null || exit 4\npgbouncer_each @config@ pgbouncer_host_fits @database@",
+        "_pgbouncer_processes @config@ 2>&1 >/dev/null || exit 4\npgbouncer_each @config@ pgbouncer_host_fits @database@",
     );
     Ok(Recipe::plain(done, set("@host@"), RecipeUndo::Run(set("\"$before\""))).guarded(guard))
 }

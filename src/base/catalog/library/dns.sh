@@ -1,4 +1,4 @@
-dns_question() {
+_dns_question() {
   # SERVER KEY SECONDS WORD...: prints the server's own answer; 126: it has none. KEY may be
   # empty. It selects the view, as for an update. dig would take options from ~/.digrc
   _server=$1 _key=$2 _time=$3
@@ -12,48 +12,48 @@ dns_question() {
   *) echo "$_server is not a name server of the zone of ${2%.}" >&2; return 126 ;;
   esac
 }
-dns_records_of() {
+_dns_records_of() {
   # SERVER KEY SECONDS NAME TYPE: prints its records, a line each: TTL VALUE. Those of a
   # name that a CNAME leads to are not its own
-  _o=$(dns_question "$1" "$2" "$3" -q "$4." -t "$5") || return 126
+  _o=$(_dns_question "$1" "$2" "$3" -q "$4." -t "$5") || return 126
   printf '%s\n' "$_o" | awk -v n="$4." -v t="$5" '$4 == t && tolower($1) == tolower(n) { print $2, $5 }'
 }
 dns_record_is() {
   # SERVER NAME ADDRESS TTL [KEY]: is this the name's only record of its family? Prints the
   # records, a line each: TTL ADDRESS
   case $3 in *:*) _type=AAAA _other=A ;; *) _type=A _other=AAAA ;; esac
-  _has=$(dns_records_of "$1" "${5-}" 2 "$2" "$_type") || return 126
+  _has=$(_dns_records_of "$1" "${5-}" 2 "$2" "$_type") || return 126
   printf '%s\n' "$_has"
   printf '%s\n' "$_has" | awk -v n="$2" 'NF { all = all " " $2; ttl = $1 }
     END { print n " has" (all == "" ? " no address" : all ", TTL " ttl) }' >&2
   [ "$_has" = "$4 $3" ] || return 1
   # Only the last line of a check is shown, so all notes are on one.
   _notes=$(
-    _also=$(dns_records_of "$1" "${5-}" 2 "$2" "$_other" 2>/dev/null | cut -d ' ' -f 2)
+    _also=$(_dns_records_of "$1" "${5-}" 2 "$2" "$_other" 2>/dev/null | cut -d ' ' -f 2)
     [ -z "$_also" ] || echo "$2 also has the $_other record" $_also", which clients may use. Remove it, or move it too."
-    dns_servers_behind "$1" "${5-}" "$2" "$_type" "$3" 2>/dev/null
+    _dns_servers_behind "$1" "${5-}" "$2" "$_type" "$3" 2>/dev/null
   ) || :
   [ -z "$_notes" ] || echo "note: $(printf '%s\n' "$_notes" | tr '\n' ' ')" >&2
 }
-dns_servers_behind() {
+_dns_servers_behind() {
   # SERVER KEY NAME TYPE ADDRESS: asks all name servers of the zone at the same time, and
   # prints a sentence for each that does not give this address
-  _zone=$(dns_question "$1" "$2" 1 -q "$3." -t SOA | awk '$4 == "SOA" { print $1; exit }')
-  _names=$(dns_records_of "$1" "$2" 1 "${_zone%.}" NS | cut -d ' ' -f 2)
+  _zone=$(_dns_question "$1" "$2" 1 -q "$3." -t SOA | awk '$4 == "SOA" { print $1; exit }')
+  _names=$(_dns_records_of "$1" "$2" 1 "${_zone%.}" NS | cut -d ' ' -f 2)
   [ -n "$_names" ] || echo "The other name servers were not asked: $1 did not name them."
-  for _ns in $_names; do dns_server_behind "${_ns%.}" "$@" & done
+  for _ns in $_names; do _dns_server_behind "${_ns%.}" "$@" & done
   wait
 }
-dns_server_behind() {
+_dns_server_behind() {
   # NS SERVER KEY NAME TYPE ADDRESS: the same for one of them. It has two seconds to
   # fetch the change, and it may not know the key
-  _at=$(dns_records_of "$2" "$3" 1 "$1" A | awk '{ print $2; exit }')
-  [ -n "$_at" ] || _at=$(dns_records_of "$2" "$3" 1 "$1" AAAA | awk '{ print $2; exit }')
+  _at=$(_dns_records_of "$2" "$3" 1 "$1" A | awk '{ print $2; exit }')
+  [ -n "$_at" ] || _at=$(_dns_records_of "$2" "$3" 1 "$1" AAAA | awk '{ print $2; exit }')
   [ "${_at:-$1}" != "$2" ] || return 0
   for _wait in 0 0.2 0.8 1; do
     sleep "$_wait"
-    _gives=$(dns_records_of "${_at:-$1}" "$3" 1 "$4" "$5") ||
-      { [ -n "$3" ] && _gives=$(dns_records_of "${_at:-$1}" '' 1 "$4" "$5"); } ||
+    _gives=$(_dns_records_of "${_at:-$1}" "$3" 1 "$4" "$5") ||
+      { [ -n "$3" ] && _gives=$(_dns_records_of "${_at:-$1}" '' 1 "$4" "$5"); } ||
       { echo "The name server $1 does not answer for the zone, so its address for $4 is not known."; return 0; }
     _gives=$(printf '%s\n' "$_gives" | cut -d ' ' -f 2)
     [ "$_gives" != "$6" ] || return 0
@@ -68,11 +68,11 @@ dns_records_replace() {
     awk -v n="$2." -v t="$_type" 'NF == 2 { print "update add", n, $1, t, $2 }'
     echo send; } | nsupdate -t 10 ${4:+-k "$4"}
 }
-dns_record_set() {
+_dns_record_set() {
   # SERVER NAME ADDRESS TTL [KEY]: makes this the only record of its family. Resolvers keep
   # an answer for the TTL that it had when they asked, so a longer one is noted
   case $3 in *:*) _type=AAAA ;; *) _type=A ;; esac
-  _had=$(dns_records_of "$1" "${5-}" 2 "$2" "$_type")
+  _had=$(_dns_records_of "$1" "${5-}" 2 "$2" "$_type")
   echo "$4 $3" | dns_records_replace "$1" "$2" "$3" "${5-}"
   printf '%s\n' "$_had" | awk -v n="$2" -v ttl="$4" '$1 > ttl + 0 { long = $1; all = all " " $2 }
     END { if (long) print "note: " n " had a TTL of " long "; resolvers may answer with" all " for so many seconds," \

@@ -52,7 +52,7 @@ process_runs() {
   if [ "$_r" = 1 ]; then printf 'no process %s\n' "$1"; return 1; fi
   printf 'process %s: %s\n' "$1" "$_o"
 }
-program_is_executable() {
+_program_is_executable() {
   # NAME: is there such a program, in PATH or at this path? Prints its path. `command -v`
   # also finds functions and built-ins, and ends with 127 in dash if it finds nothing
   case $1 in

@@ -4,7 +4,8 @@
 //! Invariant: variables begin with `_`, so they never collide with names of a playbook.
 //! Invariant: the first line of a function describes its arguments and result. It calls `exit` only where the script must not
 //! continue.
-//! Invariant: no function of a playbook has the name of one of these ([`Library::has`]).
+//! Invariant: no function of a playbook has the name of one of these ([`Library::has`]). A playbook's names cannot begin with `_`, so
+//! new functions do. `released.txt` lists the others.
 //!
 //! To find out whether a service is stopped takes thirty lines. They are written once in `library/*.sh`, printed once at the
 //! start of a plan, and sent before each text that calls them. The text itself is short: `service_is inactive postgresql`.
@@ -132,6 +133,14 @@ mod tests {
             assert!(f.body.lines().count() <= 32, "{} is long", f.name);
             let wide = f.body.lines().find(|l| l.chars().count() > 120);
             assert_eq!(wide, None, "{} is wide", f.name);
+        }
+    }
+
+    #[test]
+    fn a_new_function_takes_no_name_that_an_existing_playbook_may_have() {
+        let released: BTreeSet<&str> = include_str!("released.txt").split_whitespace().collect();
+        for f in Library::read().functions {
+            assert!(f.name.starts_with('_') || released.contains(f.name), "call it `_{}`", f.name);
         }
     }
 

@@ -216,7 +216,7 @@ not_announced() {
     echo "note: not announced ($_w); neighbours may look for the address at its old place for minutes" >&2 ;;
   esac
 }
-arping_announces() {
+_arping_announces() {
   # COUNT ADDRESS DEV: tells the neighbours that it is here. They learn from the sender's address.
   # Habets' arping takes that from -S, not from -U, and fails when nobody answers, which nobody should
   case $(arping -V 2>&1) in
@@ -263,7 +263,7 @@ address_back() {
   routes_back "$1" "$2"
   case $1 in *:*) return ;; esac
   for _dev in $(printf '%s\n' "$2" | awk 'NF && !/^(lo|route:) / && !seen[$1]++ { print $1 }'); do
-    arping_announces 3 "$1" "$_dev"
+    _arping_announces 3 "$1" "$_dev"
   done
 }
 place_back() {
@@ -324,7 +324,7 @@ announce_in_background() {
   command -v arping >/dev/null || { not_announced; return; }
   for _n in 1 2 3; do
     [ "$_n" = 1 ] || [ -n "$(address_list "$1" "$2")" ] || break
-    arping_announces 1 "$1" "$2" &
+    _arping_announces 1 "$1" "$2" &
     sleep 1
   done </dev/null >/dev/null 2>&1 &
 }

@@ -1,4 +1,4 @@
-pgbouncer_settings() {
+_pgbouncer_settings() {
   # CONFIG: its settings and those of the files that it includes, in the order in which
   # PgBouncer reads them, with tabs: SECTION NAME LINE FILE VALUE. The last one counts
   _c=$1 awk 'function fail(why) { print why | "cat >&2"; exit 126 }
@@ -23,7 +23,7 @@ pgbouncer_settings() {
       close(near); return near }
     BEGIN { load(ENVIRON["_c"]) }'
 }
-pgbouncer_listeners() {
+_pgbouncer_listeners() {
   # prints the PgBouncer processes that this login sees: UID|SOCKET|CONFIG|TCP ADDRESSES
   { ss -Hxlp; ss -Hltnp; } 2>/dev/null | awk 'match($0, /"pgbouncer",pid=[0-9]+/) {
       p = substr($0, RSTART + 16, RLENGTH - 16); all[p]
@@ -36,9 +36,9 @@ pgbouncer_listeners() {
     printf '%s|%s|%s|%s\n' "$(awk '$1 == "Uid:" { print $3 }' "/proc/$_pid/status")" "$_its" "$_read" "$_tcp"
   done
 }
-pgbouncer_processes() {
+_pgbouncer_processes() {
   # CONFIG: its process and all that share a port with it (so_reuseport): UID|SOCKET|CONFIG
-  _all=$(pgbouncer_settings "$1") || return 126
+  _all=$(_pgbouncer_settings "$1") || return 126
   _at=$(printf '%s\n' "$_all" | awk -F '\t' 'BEGIN { d = "/tmp"; p = 6432 } $1 != "pgbouncer" { next }
     $2 == "unix_socket_dir" { d = $5 } $2 == "listen_port" { p = $5 } $2 == "so_reuseport" { r = $5 }
     END { print r + 0, d "/.s.PGSQL." p }')
@@ -46,13 +46,13 @@ pgbouncer_processes() {
   [ ! -S "$_at" ] || _uid=$(stat -c %u "$_at")
   # The search takes time, and clients wait. A socket of root is that of a socket unit.
   if [ "${_uid:-0}" = 0 ] || [ "$_shares" != 0 ] || [ -n "$(ss -Hltn 2>/dev/null | awk 'seen[$4]++')" ]; then
-    _all=$(pgbouncer_listeners)
+    _all=$(_pgbouncer_listeners)
     _mine=$(printf '%s\n' "$_all" | while IFS='|' read -r _u _its _read _tcp; do
       if [ "$_its" -ef "$_at" ]; then printf '%s\n' "$_u|$_its|$1|$_tcp"
       elif [ "$_read" -ef "$1" ]; then printf '%s\n' "$_u|$_its|$_read|$_tcp"; fi
     done)
   fi
-  if [ -n "$_mine" ]; then printf '%s\n' "$_mine" '' "$_all" | pgbouncer_with_sharers; return; fi
+  if [ -n "$_mine" ]; then printf '%s\n' "$_mine" '' "$_all" | _pgbouncer_with_sharers; return; fi
   [ -n "$_uid" ] ||
     { echo "no PgBouncer is found that runs with $1: there is no socket $_at, and \`ss -xlp\` shows no other" >&2
       return 126; }
@@ -60,8 +60,8 @@ pgbouncer_processes() {
     'other processes on its port stay as they are' >&2
   printf '%s\n' "$_uid|$_at|$1"
 }
-pgbouncer_with_sharers() {
-  # reads some lines of pgbouncer_listeners, an empty line, and all of them. Prints the
+_pgbouncer_with_sharers() {
+  # reads some lines of _pgbouncer_listeners, an empty line, and all of them. Prints the
   # first ones, and those that have one of their TCP addresses
   awk -F '|' '!NF { rest = 1; next }
     { n = split($4, a, " "); take = !rest
@@ -71,10 +71,10 @@ pgbouncer_with_sharers() {
         " (unix_socket_dir) and a configuration file that this login can read" | "cat >&2"; exit 126 }
     take && !seen[$2]++ { print $1 "|" $2 "|" $3 }'
 }
-pgbouncer_each() {
+_pgbouncer_each() {
   # CONFIG FUNCTION WORD...: calls it for each process, with $_uid, $_at (the socket) and
   # $_config. Ends at the first that fails
-  _all=$(pgbouncer_processes "$1") || return 126
+  _all=$(_pgbouncer_processes "$1") || return 126
   shift
   printf '%s\n' "$_all" | while IFS='|' read -r _uid _at _config; do
     # No `||` here: it would turn off `set -e` in the function.
@@ -107,7 +107,7 @@ pgbouncer_column() {
   echo "PgBouncer has no database $1" >&2
   return 126
 }
-pgbouncer_paused_whole() {
+_pgbouncer_paused_whole() {
   # prints 1 after a PAUSE without a name, else 0. SHOW STATE came only with 1.19. The
   # console itself is never paused, and the reason of the refusal tells the state
   _o=$(pgbouncer_console -c 'PAUSE pgbouncer' 2>&1) || :
@@ -117,20 +117,20 @@ pgbouncer_paused_whole() {
   *) printf '%s\n' "$_o" >&2; return 126 ;;
   esac
 }
-pgbouncer_state() {
+_pgbouncer_state() {
   # DATABASE: prints `paused` or `running`. For `*` the pause is that of the whole process
   case $1 in
-  '*') _is=$(pgbouncer_paused_whole) || return 126 ;;
+  '*') _is=$(_pgbouncer_paused_whole) || return 126 ;;
   *) _is=$(pgbouncer_column "$1" paused) || return 126 ;;
   esac
   case $_is in 0) echo running ;; *) echo paused ;; esac
 }
 pgbouncer_pool_is() {
   # STATE CONFIG DATABASE: is it paused, or running, in all processes?
-  _are=$(pgbouncer_each "$2" pgbouncer_state "$3") || exit 126
+  _are=$(_pgbouncer_each "$2" _pgbouncer_state "$3") || exit 126
   # A pause of the whole process holds these clients too, and no other pause is accepted then.
   case $1-$_are in
-  paused-*running*) _whole=$(pgbouncer_each "$2" pgbouncer_state '*') || exit 126
+  paused-*running*) _whole=$(_pgbouncer_each "$2" _pgbouncer_state '*') || exit 126
     case $_whole in *running*) ;; *) _are=paused ;; esac ;;
   esac
   _are=$(printf '%s\n' "$_are" | sort -u)
@@ -152,16 +152,16 @@ pgbouncer_pause_pool() {
 }
 pgbouncer_resume_pool() {
   # DATABASE: ends a pause, if there is one
-  _is=$(pgbouncer_state "$1") || return 126
+  _is=$(_pgbouncer_state "$1") || return 126
   case $_is-$1 in
   running-*) ;;
   'paused-*') pgbouncer_console -c RESUME ;;
   *) pgbouncer_console -c "RESUME \"$1\"" ;;
   esac
 }
-pgbouncer_entries() {
+_pgbouncer_entries() {
   # CONFIG: the entries of [databases] that are in force, with tabs: NAME LINE FILE HOST
-  _all=$(pgbouncer_settings "$1") || return 126
+  _all=$(_pgbouncer_settings "$1") || return 126
   printf '%s\n' "$_all" | awk -F '\t' '$1 == "databases" { h = ""
       if (match(" " $5, / host *= *[^ ]+/)) { h = substr(" " $5, RSTART, RLENGTH); sub(/^[^=]*= */, "", h) }
       gsub(/\047/, "", h)
@@ -172,20 +172,20 @@ pgbouncer_entries() {
 pgbouncer_entry() {
   # CONFIG DATABASE: sets $_file, $_line and $_written (the host) of the entry that is in
   # force. 1: there is no such entry with a host
-  _all=$(pgbouncer_entries "$1") || return 126
+  _all=$(_pgbouncer_entries "$1") || return 126
   _all=$(printf '%s\n' "$_all" | awk -F '\t' -v d="$2" '$1 == d && $4 != "" { print $2, $4, $3 }')
   [ -n "$_all" ] || { echo "$1 needs a line \`$2 = host=...\` in [databases]" >&2; return 1; }
   _line=${_all%% *} _all=${_all#* }
   _written=${_all%% *} _file=${_all#* }
 }
-pgbouncer_with_host() {
+_pgbouncer_with_host() {
   # FILE LINE HOST: prints the file with this host in that line
   awk -v n="$2" -v h="$3" 'NR == n && match($0, /[= \t]host[ \t]*=[ \t]*[^ \t\r]+/) {
       old = substr($0, RSTART + 1, RLENGTH - 1); sub(/^host[ \t]*=[ \t]*/, "", old)
       $0 = substr($0, 1, RSTART + RLENGTH - length(old) - 1) h substr($0, RSTART + RLENGTH) }
     { print }' "$1"
 }
-pgbouncer_hosts() {
+_pgbouncer_hosts() {
   # DATABASE...: prints a line for each: DATABASE USED WRITTEN SOCKET
   for _db; do
     pgbouncer_entry "$_config" "$_db" && _used=$(pgbouncer_column "$_db" host) || return 126
@@ -194,10 +194,10 @@ pgbouncer_hosts() {
 }
 pgbouncer_host_is() {
   # CONFIG HOST DATABASE...: do the files and all running processes have this host? Prints
-  # the lines of pgbouncer_hosts
+  # the lines of _pgbouncer_hosts
   _config=$1 _host=$2
   shift 2
-  _are=$(pgbouncer_each "$_config" pgbouncer_hosts "$@") || return 126
+  _are=$(_pgbouncer_each "$_config" _pgbouncer_hosts "$@") || return 126
   printf '%s\n' "$_are"
   printf '%s\n' "$_are" | awk -v h="$_host" '$2 != h || $3 != h { no = 1 }
     !seen[$1, $2]++ { printf "%s%s uses %s", (NR > 1 ? ", " : ""), $1, $2 } END { print ""; exit no + 0 }' >&2
@@ -232,18 +232,18 @@ pgbouncer_set_host() {
     [ -n "$_host" ] || { echo "the former host of $_db is not known" >&2; return 1; }
     pgbouncer_entry "$_config" "$_db"
     _used=$(pgbouncer_column "$_db" host)
-    [ "$_written" = "$_host" ] || (file_edit "$_file" pgbouncer_with_host "$_line" "$_host")
+    [ "$_written" = "$_host" ] || (file_edit "$_file" _pgbouncer_with_host "$_line" "$_host")
     [ "$_used" = "$_host" ] || _moved="$_moved $_db" _left="$_left $_used "
   done
   pgbouncer_console -c RELOAD
-  _entries=$(pgbouncer_entries "$_config")
-  (set -f; pgbouncer_close_pools "$_entries" $_moved)
+  _entries=$(_pgbouncer_entries "$_config")
+  (set -f; _pgbouncer_close_pools "$_entries" $_moved)
   printf '%s\n' "$_entries" | _c=$_config awk -F '\t' -v left="$_left" -v own=" $* " '
     $4 != "" && index(left, " " $4 " ") && !index(own, " " $1 " ") { others = others (n++ ? ", " : "") $1 " (" $4 ")" }
     END { if (n) print "note: other entries of " ENVIRON["_c"] " still lead to the former host: " others \
       ". Add those that must follow to the databases of this step" }' >&2
 }
-pgbouncer_close_pools() {
+_pgbouncer_close_pools() {
   # ENTRIES DATABASE...: closes all connections of those that are not paused, because those to
   # a dead server would fill the pool. `*` is each database that has no entry of its own
   [ $# -gt 1 ] || return 0
@@ -256,7 +256,7 @@ pgbouncer_close_pools() {
     index(own, " " $1 " ") || index(own, " * ") && !index("\n" ENVIRON["_e"] "\n", "\n" $1 "\n") {
       name = $1; gsub(/"/, "\"\"", name); print name }')
   [ -n "$_open" ] || return 0
-  _whole=$(pgbouncer_paused_whole)
+  _whole=$(_pgbouncer_paused_whole)
   [ "$_whole" = 0 ] || return 0
   printf '%s\n' "$_open" | while IFS= read -r _db; do
     pgbouncer_console -c "KILL \"$_db\"" -c "RESUME \"$_db\"" </dev/null

@@ -20,7 +20,7 @@ haproxy_set_states() {
     haproxy_tell "$1" set server "$2/${_one%=*}" state "${_one##*=}" || return $?
   done
 }
-haproxy_out_of_reach() {
+_haproxy_out_of_reach() {
   # SOCKET BACKEND is|is-not SERVER: prints the connections to these servers that the socket does
   # not reach. After a reload the former process keeps its own; with nbproc each process does
   _info=$(haproxy_ask "$1" 'show info') && _rows=$(haproxy_rows "$1" "$2") || return 126
@@ -42,18 +42,18 @@ haproxy_out_of_reach() {
     fi
   done
 }
-haproxy_note_reach() {
+_haproxy_note_reach() {
   # SOCKET BACKEND is|is-not SERVER: notes them. It is no failure: no order at the socket ends
   # them, and they may belong to another backend
-  _left=$(haproxy_out_of_reach "$@" 2>/dev/null) ||
+  _left=$(_haproxy_out_of_reach "$@" 2>/dev/null) ||
     _left='Connections of a former process of HAProxy were not looked for; that needs `ss` (iproute2).'
   _many=$(haproxy_ask "$1" 'show info' | awk '$1 == "Nbproc:" && $2 > 1 { print $2 }')
   [ -z "$_many" ] || _left="HAProxy has $_many processes (nbproc), and $1 reaches only one. Use nbthread. $_left"
   [ -z "$_left" ] || echo "note: $_left" >&2
 }
-haproxy_none_out_of_reach() {
+_haproxy_none_out_of_reach() {
   # SOCKET BACKEND SERVER: has no former process a connection to it? What cannot be seen is noted
-  _left=$(haproxy_out_of_reach "$1" "$2" is "$3" 2>/dev/null) || _left=
+  _left=$(_haproxy_out_of_reach "$1" "$2" is "$3" 2>/dev/null) || _left=
   case $_left in *'(PID '*) echo "$_left" >&2; return 1 ;; esac
-  haproxy_note_reach "$1" "$2" is "$3"
+  _haproxy_note_reach "$1" "$2" is "$3"
 }
