@@ -41,10 +41,7 @@ const DIFFERENT: &[(&str, &str)] = &[
         "s-second-node-cert-missing",
         "It wants a failure after the data was linked. The share has no certificate: that is refused before the first change.",
     ),
-    (
-        "s-missing-n",
-        "It wants a usage error because the name is missing. hawiz takes the name from the certificate.",
-    ),
+    ("s-missing-n", "It wants a usage error because the name is missing. hawiz takes the name from the certificate."),
 ];
 
 /// The stages of the playbook, by which a gate on the screen is recognised.
