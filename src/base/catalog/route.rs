@@ -112,7 +112,7 @@ pub(super) fn pgbouncer_host(p: &PoolHost, fill: &dyn ParamResolver) -> Result<R
     let set = |host: &str| args.fill_change(&format!("_pgbouncer_each @config@ pgbouncer_set_host {host} @database@"));
     let done = args.fill_look("pgbouncer_host_is @config@ @host@ @database@");
     let guard = args.fill_look(
-        "_pgbouncer_processes @config@ 2>&1 >/dev/null || exit 4\npgbouncer_each @config@ pgbouncer_host_fits @database@",
+        "_pgbouncer_processes @config@ 2>&1 >/dev/null || exit 4\n_pgbouncer_each @config@ pgbouncer_host_fits @database@",
     );
     Ok(Recipe::plain(done, set("@host@"), RecipeUndo::Run(set("\"$before\""))).guarded(guard))
 }
