@@ -83,7 +83,10 @@ fn a_setup_that_was_rolled_back_leaves_no_old_data_for_the_next_one() {
     assert_eq!(lab.on("xcatmn1", "cat /HA/install/postscripts/syslog; hostname"), "made on xcatmn1\nmn70");
 
     let run = first.out.split_whitespace().find(|word| word.contains("-setup-xcatmn1-")).expect("it names its run");
-    lab.say(&["rollback", "--yes"]).exits_with(4).prints("deactivate --on xcatmn2").prints(&format!("rollback {run}"));
+    lab.say(&["rollback", "--yes"])
+        .exits_with(4)
+        .prints("deactivate --on xcatmn2")
+        .prints(&format!("rollback {}", &run[..15]));
     lab.say(&["deactivate", "--on", "xcatmn2", "--yes"]).exits_with(0);
     lab.say(&["rollback", run, "--yes"]).exits_with(9);
     assert_eq!(in_state(&lab, "xcatmn1", "is-active"), serving);
@@ -145,17 +148,22 @@ fn the_compute_nodes_get_the_same_answers_after_failovers_of_both_kinds() {
 
     // Unplanned, with nodes that only the tables and the lost node know. It comes back when the other one has taken over.
     define(&lab, "xcatmn1", 3, "compute");
-    xcat(&lab, "xcatmn1", "mkdef -t node -o cn4 groups=all; echo '10.5.0.4 cn4' >>/etc/hosts");
+    xcat(&lab, "xcatmn1", "rmdef -t node -o cn2; mkdef -t node -o cn4 groups=all; echo '10.5.0.4 cn4' >>/etc/hosts");
     lab.on("xcatmn1", &format!("systemctl enable -q {XCAT} kea-dhcp4-server kea-dhcp-ddns-server 2>&1"));
     lab.power("xcatmn1", "off");
     let lost = ["failover", "--to", "xcatmn2", "--from", "xcatmn1", "--unplanned", "--yes"];
     lab.say(&lost).exits_with(4).prints("xcatmn1");
     let attested = [&lost[..], &["--attest", "xcatmn1"]].concat();
-    lab.say(&attested).exits_with(8).prints("cn4: no address in /etc/hosts").prints("makedns -n; makedhcp -a");
-    serves(&lab, "xcatmn2", &[1, 2, 3]);
+    lab.say(&attested)
+        .exits_with(8)
+        .prints("cn4: no address in /etc/hosts")
+        .prints("makedns -n; makedhcp -a")
+        .prints("xCAT no longer has cn2, but");
+    serves(&lab, "xcatmn2", &[1, 3]);
     lab.power("xcatmn1", "on");
     assert_eq!(in_state(&lab, "xcatmn1", "is-active"), "", "its units are enabled, and xcatmn2 owns the system");
-    lab.say(&["settle", "--yes"]).exits_with(0);
+    xcat(&lab, "xcatmn2", "chdef -t node -o cn4 ip=10.5.0.4; makehosts cn4");
+    lab.say(&["settle", "--yes", "--reason", "cn4 has its address again"]).exits_with(0);
     assert_eq!(lab.on("xcatmn2", "cat /etc/xcat/hawiz-console"), "conserver", "only the owner writes the note");
     lab.only("xcatmn2");
 }

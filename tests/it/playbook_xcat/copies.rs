@@ -37,6 +37,21 @@ fn a_copy_without_a_mark_must_have_all_that_the_node_has() {
 }
 
 #[test]
+fn a_link_that_leads_out_of_a_directory_keeps_its_target() {
+    if !namespaces_permitted(&["links that lead out of the data".into()]) {
+        return;
+    }
+    let (sandbox, _) = set_up(&scenario("s-first-node"), "links");
+    sandbox.write("/srv/repo/package", "rpm\n");
+    let links = "ln -s ../srv/repo /install/repo; ln -s ../../tftpboot/pxelinux.0 /install/postscripts/boot; ln -s postscripts /install/near";
+    let (code, said) =
+        shell(&sandbox, &format!("{links}; {SETUP} >&2; cd /HA/install; readlink repo postscripts/boot near"));
+    assert!(code == Some(0) && said.starts_with("/srv/repo\n/tftpboot/pxelinux.0\npostscripts\n"), "{said}");
+    assert!(said.contains("these links lead out of the shared data: /install/repo -> /srv/repo. Add"), "{said}");
+    sandbox.delete();
+}
+
+#[test]
 fn a_later_node_needs_the_marks_of_the_first_one_and_all_of_its_directories() {
     if !namespaces_permitted(&["a later node".into()]) {
         return;
