@@ -25,6 +25,7 @@ fn a_copy_without_a_mark_must_have_all_that_the_node_has() {
         return;
     }
     let (sandbox, _) = set_up(&scenario("s-first-node"), "by-hand");
+    is_refused(&sandbox, "mkdir /install/iso; /bin/mount -t tmpfs iso /install/iso", "/install/iso is a mount point");
     let doubt = "hawiz did not make /HA/install and cannot tell whether it is complete";
     let fresh = "rm -rf /HA/install; cp -a /install /HA/; cd /HA/install/postscripts";
     for damage in ["printf he >hello", "mv hello .hello.Ab12Cd", "touch -d 2020-01-01 hello"] {

@@ -42,7 +42,7 @@ fn only_the_management_nodes_own_addresses_give_way_to_the_virtual_ip() {
         .write("/HA/tftpboot/pxelinux.cfg/cn1", "xcatd=10.5.106.70:3001 dns=10.5.106.70,10.5.106.70 ip=10.5.106.700\n");
     sandbox.write("/HA/tftpboot/pxelinux.cfg/xcatmn1-p", "ip=10.5.106.70\n");
     let (code, said) = hawiz(&sandbox, ACTIVATE);
-    assert_eq!(code, Some(0), "{said}");
+    assert!(code == Some(0) && said.contains("define new nodes of this network with xcatmaster=10.5.106.7"), "{said}");
     for (path, value) in [
         ("site/clustersite/master", "10.5.106.7"),
         (&format!("{NETWORK}/tftpserver"), "10.5.106.7"),
