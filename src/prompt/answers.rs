@@ -198,6 +198,7 @@ pub fn template(plan: &Plan) -> String {
     let mut digests = String::from("\n[digests]\n");
     let mut gates = String::from("\n[gates]\n");
     let mut manual = String::new();
+    let mut listed = BTreeSet::new();
     for stage in &plan.stages {
         match &stage.gate {
             Gate::Open => {}
@@ -211,7 +212,12 @@ pub fn template(plan: &Plan) -> String {
         }
         for step in stage.steps.iter().filter(|s| is_by_hand(s)) {
             let answer = if step.capture.is_empty() { "done" } else { "the value that you see" };
-            manual.push_str(&format!("{} = \"\"    # {answer}\n", toml(&step.id)));
+            // An id answers all instances of its step, but each instance captures a value of its own.
+            let is_repeated = stage.steps.iter().any(|s| s.id == step.id && s.instance != step.instance);
+            let key = if is_repeated && !step.capture.is_empty() { &step.instance } else { &step.id };
+            if listed.insert(key) {
+                manual.push_str(&format!("{} = \"\"    # {answer}\n", toml(key)));
+            }
         }
     }
     out.push_str(&digests);

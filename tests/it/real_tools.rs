@@ -84,3 +84,8 @@ fn pgbouncer_is_changed_in_the_file_in_force_and_in_each_process() {
 fn the_options_of_a_user_do_not_change_the_status_of_a_url() {
     script("http", &["curl"], None);
 }
+
+#[test]
+fn a_printed_answers_file_names_a_repeated_manual_step_once() {
+    script("answers", &[], None);
+}

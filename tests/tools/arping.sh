@@ -29,6 +29,15 @@ knows_old_place
 undo
 await knows_new_place
 
+say "the undo of ip-del for an IPv6 address with nodad"
+ip addr add fd00::10/64 dev v0 nodad
+steps 0 "run.ip-del = { address = 'fd00::10' }"
+at_client ip neigh replace fd00::10 lladdr 02:00:00:00:00:01 dev v1 nud stale
+undo
+knows_it_too() { at_client ip neigh show fd00::10 | grep -q 02:00:00:00:00:02; }
+await knows_it_too
+ip -o addr show to fd00::10/128 | grep nodad
+
 say "a taken address and a free one"
 steps 0 "check.not.ip-free = { address = '10.9.0.50', dev = 'v0' }" "check.ip-free = { address = '10.9.0.51', dev = 'v0' }"
 

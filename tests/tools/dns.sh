@@ -11,15 +11,16 @@ zone() { # FILE RECORD...
   shift
   printf '%s\n' "\$TTL 86400" '@ SOA ns root 1 3600 600 86400 300' '@ NS ns' 'ns A 127.0.0.1' "$@" >"$file"
 }
-zone inside 'db A 10.0.0.2' 'same A 10.0.0.1' 'both A 10.0.0.2' 'both AAAA fd00::2' 'alias 5 CNAME short' 'short 5 A 10.0.0.1'
+zone inside 'db A 10.0.0.2' 'same A 10.0.0.1' 'both A 10.0.0.2' 'both AAAA fd00::2' 'alias 5 CNAME short' 'short 5 A 10.0.0.1' \
+  'sub NS elsewhere.test.'
 zone outside 'db 5 A 10.0.0.1'
-zone two '@ NS ns2' 'ns2 A 127.0.0.2' 'db 5 A 10.0.0.2'
+zone two '@ NS ns2' 'ns2 A 127.0.0.1' 'ns2 A 127.0.0.2' 'db 5 A 10.0.0.2'
 cp two copy
 serve() { # ADDRESS LINE...
   at=$1
   shift
   printf '%s\n' "controls { }; options { directory \"$dir\"; pid-file none; session-keyfile none; listen-on { $at; };" \
-    'listen-on-v6 { none; }; recursion no; dnssec-validation no; notify no; };' "$@" >"$at.conf"
+    'listen-on-v6 { none; }; recursion no; dnssec-validation no; notify no; rrset-order { order none; }; };' "$@" >"$at.conf"
   named -g -n 1 -c "$dir/$at.conf" >"$at.log" 2>&1 &
   await grep -q ' running$' "$at.log"
 }
@@ -52,6 +53,10 @@ say "the address of an alias is not its own"
 steps 4 "$(record alias.one.test 10.0.0.1)"
 says "is an alias"
 
+say "a name in a delegated zone is refused early"
+steps 4 "$(record db.sub.one.test 10.0.0.1)"
+says "is not a name server of the zone of db.sub.one.test"
+
 say "the other family is named"
 steps 0 "$(record both.one.test 10.0.0.1)"
 says "also has the AAAA record fd00::2"
@@ -60,7 +65,7 @@ says "also has the A record 10.0.0.1"
 
 say "a name server that is behind, or silent, is named"
 steps 0 "$(record db.two.test 10.0.0.1)"
-says "ns2.two.test still gives 10.0.0.2"
+says "ns2.two.test still gives 10.0.0.2 at 127.0.0.2"
 steps 0 "$(record db.two.test 10.0.0.2)"
 never_says "note:"
 kill "$second"

@@ -9,6 +9,11 @@ printf '%s\n' global "stats socket $dir/admin level admin" "stats socket $dir/op
   defaults 'timeout connect 1s' 'timeout client 1h' 'timeout server 1h' \
   'listen db' 'bind 127.0.0.1:7000' 'server old 127.0.0.1:7001' 'server new 127.0.0.1:7002 disabled' \
   'listen reads' 'bind 127.0.0.1:7010' 'server old 127.0.0.1:7001' >haproxy.cfg
+backend() { name=$1; shift; printf '%s\n' "backend $name" 'server old 127.0.0.1:7001' 'server new 127.0.0.1:7002' "$@" >>haproxy.cfg; }
+backend light 'server none 127.0.0.1:7002 weight 0'
+backend persists 'option persist' 'stick-table type ip size 9' 'stick on src'
+backend chosen 'use-server old if TRUE'
+backend kept 'load-server-state-from-file local' "server-state-file-name $dir/kept.state"
 haproxy -D -p pid -f haproxy.cfg
 connections() { [ "$(ss -Htn state established 'dport = :7001' | grep -c .)" = "$1" ]; }
 connect() { python3 -c 'import socket, sys, time
@@ -40,5 +45,33 @@ says "(PID $former)"
 kill "$former"
 await connections 1
 steps 0 "run.haproxy-only = $(of new)" "check.haproxy-idle = $(of old)"
+never_says "note:"
+say "sessions of a server that was disabled by hand are ended"
+tell() { python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX); s.connect("admin"); s.sendall(sys.argv[1].encode() + b"\n"); s.recv(99)' "$1"; }
+tell 'enable server db/old; disable server db/new'
+connect 7000
+await connections 2
+tell 'enable server db/new; disable server db/old'
+steps 0 "run.haproxy-only = $(of new)"
+await connections 1
+
+say "what would keep clients from the server is refused early"
+only() { echo "run.haproxy-only = { socket = '$dir/admin', backend = '$1', server = '${2-new}', keep = '$dir' }"; }
+steps 4 "$(only light none)"
+says "has weight 0"
+steps 4 "$(only persists)"
+says "with \`option persist\`"
+if haproxy -v | grep -q 'version 1\.8\.0'; then
+  steps 4 "$(only chosen)"
+  says "has \`use-server\`, and HAProxy 1.8.0"
+else
+  steps 0 "$(only chosen)"
+fi
+
+say "a backend that does not read its state file is named"
+steps 0 "$(only light)"
+says "forgets this choice"
+steps 0 "$(only kept)"
 never_says "note:"
 say "well done"

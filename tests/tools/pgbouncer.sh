@@ -63,6 +63,33 @@ steps 4 "$(host "'shop'" 127.0.0.5 copy)"
 says "not from $dir/copy.ini"
 leads shop 127.0.0.4
 
+say "a file that PgBouncer would reject is refused early"
+cp more.ini good.ini
+echo 'bad = hots=x' >>more.ini
+steps 4 "$(host "'shop'" 127.0.0.5)"
+says "would reject $dir/more.ini:3"
+cp good.ini more.ini
+leads shop 127.0.0.4
+
+say "a connection that a reload by hand has left is closed"
+# This server accepts the login and never answers a query.
+python3 -c 'import socket
+s = socket.create_server(("127.0.0.4", 5432)); held = []
+while True:
+    c = s.accept()[0]; held.append(c)
+    if len(c.recv(999)) == 8: c.sendall(b"N"); c.recv(999)
+    c.sendall(b"R\0\0\0\10\0\0\0\0S\0\0\0\10a\0b\0Z\0\0\0\5I")' &
+await listens 127.0.0.4:5432
+psql -XAtqw -h "$dir/one" -p 6432 -U x -d shop -c 'select 1' >client.log 2>&1 &
+is_linked() { console one 'SHOW SERVERS' | grep -qF '|shop|active|127.0.0.4|'; }
+await is_linked
+sed -i 's/127.0.0.4/127.0.0.5/' more.ini
+for name in one two; do console "$name" RELOAD; done
+is_linked || fail "the reload has closed it"
+steps 0 "$(host "'shop'" 127.0.0.5)"
+! is_linked || fail "the connection is left"
+steps 0 "$(host "'shop'" 127.0.0.4)"
+
 say "a socket that a service manager passes in is found"
 if pgbouncer -V | grep -q 'systemd: yes'; then
   printf '%s\n' '[databases]' 'shop = host=127.0.0.1' '[pgbouncer]' 'auth_type = any' "unix_socket_dir = $dir/unused" >three.ini

@@ -74,14 +74,16 @@ pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe,
         false => String::new(),
     };
     let (kept, keep) = (then("haproxy_kept"), then("haproxy_keep"));
+    let folder = if keeps { " @keep@" } else { "" };
     Ok(Recipe::plain(
         args.fill_look(&format!(
-            "haproxy_uses_only @socket@ @backend@ @server@{kept} &&\n  _haproxy_note_reach @socket@ @backend@ is-not @server@"
+            "haproxy_uses_only @socket@ @backend@ @server@{kept} &&\n  _haproxy_others_idle @socket@ @backend@ @server@ &&\n  \
+             _haproxy_note_only @socket@ @backend@ @server@{folder}"
         )),
         args.fill_change(&format!("haproxy_set_states @socket@ @backend@ @server@=ready{keep}")),
         RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep}"))),
     )
-    .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@")))
+    .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@ &&\n  _haproxy_only_fits @socket@ @backend@ @server@")))
 }
 
 const PAUSE: &str = "_pgbouncer_each @config@ pgbouncer_pause_pool @database@";
@@ -110,7 +112,7 @@ pub(super) fn pgbouncer_host(p: &PoolHost, fill: &dyn ParamResolver) -> Result<R
     args.take_list("database", &p.database, ParamShape::NameOrStar)?;
     args.take_param("host", &p.host, ParamShape::Host)?;
     let set = |host: &str| args.fill_change(&format!("_pgbouncer_each @config@ pgbouncer_set_host {host} @database@"));
-    let done = args.fill_look("pgbouncer_host_is @config@ @host@ @database@");
+    let done = args.fill_look("pgbouncer_host_is @config@ @host@ @database@ &&\n  _pgbouncer_each @config@ _pgbouncer_none_left @host@ @database@");
     let guard = args.fill_look(
         "_pgbouncer_processes @config@ 2>&1 >/dev/null || exit 4\n_pgbouncer_each @config@ pgbouncer_host_fits @database@",
     );

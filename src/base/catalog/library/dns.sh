@@ -45,20 +45,28 @@ _dns_servers_behind() {
   wait
 }
 _dns_server_behind() {
-  # NS SERVER KEY NAME TYPE ADDRESS: the same for one of them. It has two seconds to
+  # NS SERVER KEY NAME TYPE ADDRESS: the same for one of them. Each of its addresses may be
+  # another machine
+  _all=$({ _dns_records_of "$2" "$3" 1 "$1" A || :; _dns_records_of "$2" "$3" 1 "$1" AAAA || :; } | cut -d ' ' -f 2)
+  [ -n "$_all" ] || _all=$(timeout 3 getent ahosts "$1" | cut -d ' ' -f 1 | sort -u)
+  for _at in ${_all:-$1}; do
+    [ "$_at" = "$2" ] || _dns_address_behind "$1" "$_at" "$3" "$4" "$5" "$6" &
+  done
+  wait
+}
+_dns_address_behind() {
+  # NS AT KEY NAME TYPE ADDRESS: the same for one of its addresses. It has two seconds to
   # fetch the change, and it may not know the key
-  _at=$(_dns_records_of "$2" "$3" 1 "$1" A | awk '{ print $2; exit }')
-  [ -n "$_at" ] || _at=$(_dns_records_of "$2" "$3" 1 "$1" AAAA | awk '{ print $2; exit }')
-  [ "${_at:-$1}" != "$2" ] || return 0
   for _wait in 0 0.2 0.8 1; do
     sleep "$_wait"
-    _gives=$(_dns_records_of "${_at:-$1}" "$3" 1 "$4" "$5") ||
-      { [ -n "$3" ] && _gives=$(_dns_records_of "${_at:-$1}" '' 1 "$4" "$5"); } ||
-      { echo "The name server $1 does not answer for the zone, so its address for $4 is not known."; return 0; }
+    _gives=$(_dns_records_of "$2" "$3" 1 "$4" "$5") ||
+      { [ -n "$3" ] && _gives=$(_dns_records_of "$2" '' 1 "$4" "$5"); } ||
+      { echo "The name server $1 does not answer for the zone at $2, so its address for $4 is not known."; return 0; }
     _gives=$(printf '%s\n' "$_gives" | cut -d ' ' -f 2)
     [ "$_gives" != "$6" ] || return 0
   done
-  echo "The name server $1 still gives" ${_gives:-no address}", until it has fetched the zone (NOTIFY, or SOA refresh)."
+  echo "The name server $1 still gives" ${_gives:-no address} \
+    "at $2, until it has fetched the zone (NOTIFY, or SOA refresh)."
 }
 dns_records_replace() {
   # SERVER NAME ADDRESS [KEY]: replaces the name's records of this address family,
@@ -84,7 +92,12 @@ dns_update_fits() {
   for _t in dig nsupdate; do
     command -v "$_t" >/dev/null || { echo "$_t is missing: install bind9-dnsutils or bind-utils"; return 1; }
   done
-  _o=$(printf '%s\n' "server $1" "prereq nxrrset $2. CNAME" send | nsupdate -t 5 ${3:+-k "$3"} 2>&1) && return
+  _o=$(printf '%s\n' "server $1" "prereq nxrrset $2. CNAME" send | nsupdate -t 5 ${3:+-k "$3"} 2>&1) && {
+    # The parent of a delegated zone accepts the update too, but never answers with it.
+    _o=$(_dns_question "$1" "${3-}" 2 -q "$2." -t A 2>&1) && return
+    echo "$(printf '%s\n' "$_o" | tail -n 1): \`server\` must be the primary of the zone that has the name"
+    return 1
+  }
   case $_o in
   *YXRRSET*) echo "$2 is an alias (CNAME): remove it, or use the name that it leads to" ;;
   *) printf '%s does not accept updates of %s: %s\n' "$1" "$2" "$(printf '%s\n' "$_o" | tail -n 1)" ;;

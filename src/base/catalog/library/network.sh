@@ -278,12 +278,24 @@ place_back() {
   esac
   case $1 in *:*) kernel_announces "$2" ;; esac
   set -f # $_how is words
-  ip addr add $_how dev "$2"
-  case $1 in *:*) address_settled "$_cidr" "$2" ;; esac
+  case $_how in
+  *' nodad'*) _place_back_nodad "$_cidr" "$2" "$_how" ;;
+  *) ip addr add $_how dev "$2"
+    case $1 in *:*) address_settled "$_cidr" "$2" ;; esac ;;
+  esac
   case $_first-$(address_list "$1" "$2") in
   1-*" $_cidr "*' secondary '*) echo "note: $_cidr was the first address of its network on $2 and is not now:" \
     'connections from here have another one as their source' >&2 ;;
   esac
+}
+_place_back_nodad() {
+  # ADDRESS/PREFIX DEV HOW: adds an address that had `nodad`. The kernel announces only after
+  # duplicate detection, so the flag is set afterwards. With it, a duplicate was no obstacle
+  ip addr add ${3%% nodad*}${3#* nodad} dev "$2"
+  (address_settled "$1" "$2" 2>/dev/null) ||
+    { echo "note: $1 is back with nodad, but not announced: another node may hold it" >&2
+      ip addr del "$1" dev "$2" 2>/dev/null || :; }
+  ip addr replace $3 dev "$2"
 }
 routes_back() {
   # ADDRESS STATE: adds the routes of address_gone's that are missing, as long

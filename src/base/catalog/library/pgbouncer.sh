@@ -220,6 +220,8 @@ pgbouncer_host_fits() {
     fi
     file_fits "$_ours" || return
   done
+  [ -r "$_main" ] || _main=$_config
+  _pgbouncer_accepts "$_main"
 }
 pgbouncer_set_host() {
   # HOST DATABASE...: gives the entries this host. A HOST of several words is what
@@ -234,8 +236,15 @@ pgbouncer_set_host() {
     _used=$(pgbouncer_column "$_db" host)
     [ "$_written" = "$_host" ] || (file_edit "$_file" _pgbouncer_with_host "$_line" "$_host")
     [ "$_used" = "$_host" ] || _moved="$_moved $_db" _left="$_left $_used "
+    [ "$_used" != "$_host" ] || [ -z "$(_pgbouncer_left_behind "$_host" "$_db")" ] || _moved="$_moved $_db"
   done
   pgbouncer_console -c RELOAD
+  # RELOAD may report success for a file that it has rejected.
+  for _db in ${_moved:+"$@"}; do
+    pgbouncer_entry "$_config" "$_db"
+    [ "$(pgbouncer_column "$_db" host)" != "$_written" ] || continue
+    _pgbouncer_accepts "$_config" >&2 || [ $? != 1 ] || return 1
+  done
   _entries=$(_pgbouncer_entries "$_config")
   (set -f; _pgbouncer_close_pools "$_entries" $_moved)
   printf '%s\n' "$_entries" | _c=$_config awk -F '\t' -v left="$_left" -v own=" $* " '
@@ -260,5 +269,62 @@ _pgbouncer_close_pools() {
   [ "$_whole" = 0 ] || return 0
   printf '%s\n' "$_open" | while IFS= read -r _db; do
     pgbouncer_console -c "KILL \"$_db\"" -c "RESUME \"$_db\"" </dev/null
+  done
+}
+_pgbouncer_accepts() {
+  # CONFIG: would PgBouncer load it? 1: no, and why. It has no test mode, so it reads a copy that
+  # has no log and ends with a syntax error, which keeps it from starting
+  _p=$(PATH=$PATH:/usr/sbin:/usr/local/sbin command -v pgbouncer) ||
+    { echo "no program pgbouncer is here to test $1" >&2; return 126; }
+  _flat=$(_pgbouncer_lines "$1") && _copy=$(mktemp) || return 126
+  printf '%s\n' "$_flat" '[' | cut -f 2- >"$_copy"
+  _o=$(timeout 5 "$_p" "$_copy" 2>&1 </dev/null) || :
+  rm -f "$_copy"
+  _n=$(printf '%s\n' "$_o" | sed -n "s|.*$_copy:\([0-9][0-9]*\).*|\1|p" | head -n 1)
+  [ -n "$_n" ] || { echo "$_p did not tell whether it accepts $1" >&2; return 126; }
+  _place=$(printf '%s\n' "$_flat" | sed -n "${_n}p" | cut -f 1)
+  [ -n "$_place" ] || return 0
+  # Its message may quote the whole entry, with a password.
+  _o=$(printf '%s\n' "$_o" | sed -n 's/.* ERROR //p' | head -n 1 |
+    sed 's/ in configuration.*//; s/value ".*"/value/; s/password *=.*/password=.../')
+  echo "PgBouncer would reject $_place ($_o) and keep the old host: correct that line"
+  return 1
+}
+_pgbouncer_lines() {
+  # CONFIG: its lines and those of the files that it includes, without those that start a
+  # log, with a tab: FILE:LINE TEXT. Files are found as in _pgbouncer_settings
+  _c=$1 awk 'function load(file,   line, got, at, near, first) {
+      if (++depth > 10) exit 126
+      while ((got = (getline line <file)) > 0) {
+        at++
+        if (sub(/^[ \t]*%include[ \t]+/, "", line)) {
+          sub(/[ \t\r]+$/, "", line); near = ENVIRON["_c"]; sub(/[^\/]*$/, "", near); near = near line
+          if (line !~ /^\//) { line = (getline first <near) < 0 ? "/" line : near; close(near) }
+          load(line) }
+        else if (line !~ /^[ \t]*(logfile|syslog)[ \t]*=/) print file ":" at "\t" line }
+      if (got < 0) exit 126
+      close(file); depth-- }
+    BEGIN { load(ENVIRON["_c"]) }'
+}
+_pgbouncer_left_behind() {
+  # HOST DATABASE: prints the other addresses to which it still has connections. A reload only
+  # marks them. Those of a paused database stay, because closing them would end its waiting clients
+  _o=$(pgbouncer_console -c 'SHOW DATABASES' -c 'SHOW SERVERS') || return 126
+  _named=$(_pgbouncer_entries "$_config" | cut -f 1)
+  _to=$(printf '%s\n' "$_o" | _e=$_named awk -F '|' -v d="$2" '
+    /^(name\|host|type\|user)\|/ { servers = $1 == "type"; for (i = 1; i <= NF; i++) at[$i] = i; next }
+    !servers { paused[$1] = $at["paused"]; next }
+    !("close_needed" in at) || $at["close_needed"] != 1 || paused[$3] == 1 { next }
+    $3 == d || d == "*" && !index("\n" ENVIRON["_e"] "\n", "\n" $3 "\n") { print $at["addr"] }' | sort -u)
+  [ -n "$_to" ] && [ "$(_pgbouncer_paused_whole)" = 0 ] || return 0
+  printf '%s\n' "$_to" | grep -vxF -e "$1" -e "$(getent ahosts "$1" | cut -d ' ' -f 1)" || :
+}
+_pgbouncer_none_left() {
+  # HOST DATABASE...: has none of them a connection to a former host?
+  _host=$1
+  shift
+  for _db; do
+    _to=$(_pgbouncer_left_behind "$_host" "$_db") || return 126
+    [ -z "$_to" ] || { echo "$_db still has a connection to" $_to >&2; return 1; }
   done
 }

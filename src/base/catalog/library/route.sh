@@ -57,3 +57,78 @@ _haproxy_none_out_of_reach() {
   case $_left in *'(PID '*) echo "$_left" >&2; return 1 ;; esac
   _haproxy_note_reach "$1" "$2" is "$3"
 }
+_haproxy_others_idle() {
+  # SOCKET BACKEND SERVER: are the other servers without sessions? Maintenance alone ends none
+  for _wait in 0 0.2; do
+    sleep "$_wait"
+    _stat=$(haproxy_ask "$1" 'show stat') || return $?
+    _busy=$(printf '%s\n' "$_stat" | awk -F , -v b="$2" -v s="$3" '
+      $1 == b && $2 != s && $33 == 2 && $5 > 0 { printf " %s (%s)", $2, $5 }')
+    [ -n "$_busy" ] || return 0
+  done
+  echo "$2 still has sessions on$_busy" >&2
+  return 1
+}
+_haproxy_settings() {
+  # SOCKET BACKEND: the backend's lines and those of its `defaults`, from the files on the
+  # command line of the process; the socket does not tell them. 126: they cannot be read
+  _pid=$(haproxy_ask "$1" 'show info' | sed -n 's/^Pid: //p')
+  grep -q '^hap' "/proc/$_pid/comm" || return 126
+  _text=$(tr '\0' '\n' <"/proc/$_pid/cmdline" | awk 'take || rest { print } { take = $0 == "-f" }
+      $0 == "--" { rest = 1 }' | while IFS= read -r _file; do
+    case $_file in /*) ;; *) _file=/proc/$_pid/cwd/$_file ;; esac
+    if [ -d "$_file" ]; then awk 1 "$_file"/*.cfg; else awk 1 "$_file"; fi || exit 126
+  done) || return 126
+  printf '%s\n' "$_text" | awk -v b="$2" '{ sub(/#.*/, ""); gsub(/["\047\r]/, ""); $1 = $1 }
+    $1 ~ /^(global|frontend|backend|listen|defaults|peers|resolvers|mailers|ring|log-forward|userlist|cache)$/ {
+      from = $(NF > 1 ? NF - 1 : 1) == "from" ? $NF : ""; shared = $1 == "defaults"
+      here = $1 ~ /^(backend|listen)$/ && $2 == b
+      if (shared) { last = $2 == "from" ? "" : $2; lines[last] = from == "" ? "" : lines[from] }
+      if (here) { found = 1; printf "%s", lines[from == "" ? last : from] }
+      next }
+    shared { lines[last] = lines[last] $0 "\n" } here { print }
+    END { if (!found) exit 126 }'
+}
+_haproxy_ignores_maintenance() {
+  # SOCKET BACKEND SETTINGS: prints why clients would still be sent to a server in maintenance.
+  # 1.8.0 leaves such a server operationally up, and persistence looks only at that
+  _old=$(haproxy_ask "$1" 'show info' | sed -n 's/^Version: \(1\.8\.0\)\([^0-9].*\)*$/\1/p')
+  printf '%s\n' "$3" | awk -v b="$2" -v version="$_old" '
+    /^option persist$/ { persist = 1 } /^no option persist$/ { persist = 0 }
+    /^(cookie|use-server|persist rdp-cookie|stick on|stick match) / { by = $1 == "stick" ? $1 " " $2 : $1 }
+    END { if (by != "" && (persist || version != ""))
+      print b " has `" by "`, and " (persist ? "with `option persist` HAProxy" : "HAProxy " version) \
+        " sends such clients to a server in maintenance too: " \
+        (persist ? "remove that option" : "remove that line or update HAProxy") ", and reload." }'
+}
+_haproxy_only_fits() {
+  # SOCKET BACKEND SERVER: a guard. Would it get all clients? An agent may still change its weight
+  _rows=$(haproxy_ask "$1" "show servers state $2") || return $?
+  if printf '%s\n' "$_rows" | awk -v s="$3" 'NF > 14 && $4 == s && $8 == 0 && !($9 && int($15 / 2) % 2) { zero = 1 }
+      END { exit !zero }'; then
+    echo "$3 in $2 has weight 0, so it would get no clients: give it a weight, or use \`backup\` for a standby"
+    return 4
+  fi
+  _set=$(_haproxy_settings "$1" "$2" 2>/dev/null) || return 0 # the check notes that
+  _why=$(_haproxy_ignores_maintenance "$1" "$2" "$_set")
+  [ -z "$_why" ] || { printf '%s\n' "$_why"; return 4; }
+}
+_haproxy_note_only() {
+  # SOCKET BACKEND SERVER [FOLDER]: notes what may still lead clients to other servers. Only the
+  # last line of a check is shown, so all notes are on one
+  _notes=$(
+    if _set=$(_haproxy_settings "$1" "$2" 2>/dev/null); then
+      _haproxy_ignores_maintenance "$1" "$2" "$_set"
+      printf '%s\n' "$_set" | _k=${4-} awk -v b="$2" '$1 == "force-persist" { forced = 1 }
+        $1 == "load-server-state-from-file" { how = $2 } $1 == "server-state-file-name" { named = 1 }
+        END { if (forced) print b " has `force-persist`: clients that match it still reach a server in maintenance."
+          if (ENVIRON["_k"] != "" && (how != "local" || !named))
+            print "HAProxy forgets this choice at a reload or restart: " b " needs `load-server-state-from-file" \
+              " local` and `server-state-file-name " ENVIRON["_k"] "/" b ".state`." }'
+    else
+      echo "The configuration of $2 could not be read. If it has \`option persist\`, clients may reach other servers."
+    fi
+    _haproxy_note_reach "$1" "$2" is-not "$3" 2>&1 | sed 's/^note: //'
+  ) || :
+  [ -z "$_notes" ] || echo "note: $(printf '%s\n' "$_notes" | tr '\n' ' ')" >&2
+}
