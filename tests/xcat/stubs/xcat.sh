@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2016
 # Stand-in for the commands of xCAT. Compared with xCAT 2.18.2 on PostgreSQL 15, with ISC dhcpd 4.4 and Kea 2.2.
 #
 # `xcat_command NAME ARGUMENT...` plays one of them. Who reads this file provides:
