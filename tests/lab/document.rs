@@ -95,6 +95,13 @@ fn a_setup_that_was_rolled_back_leaves_no_old_data_for_the_next_one() {
     define(&lab, "xcatmn1", 2, "all");
     lab.on("xcatmn1", "echo edited >/install/postscripts/syslog");
     lab.say(&["setup", "--on", "xcatmn1", "--yes"]).exits_with(0);
+    // The activation fails between xcatd and makedhcp. Its rollback also stops what xcatd has started.
+    lab.on("xcatmn1", "mv /opt/xcat/bin/chdef /opt/xcat/bin/away");
+    lab.say(&["activate", "--on", "xcatmn1", "--yes"]).exits_with(6);
+    assert!(in_state(&lab, "xcatmn1", "is-active").contains("isc-dhcp-server"));
+    lab.say(&["rollback", "--yes"]).exits_with(9);
+    assert_eq!(in_state(&lab, "xcatmn1", "is-active"), "");
+    lab.on("xcatmn1", "mv /opt/xcat/bin/away /opt/xcat/bin/chdef");
     lab.say(&["activate", "--on", "xcatmn1", "--yes"]).exits_with(0);
     serves(&lab, "xcatmn1", &[1, 2]);
     assert_eq!(lab.on("xcatmn1", "cat /install/postscripts/syslog"), "edited");

@@ -39,6 +39,25 @@ fn a_network_that_xcat_does_not_have_is_refused_before_a_service_starts() {
 }
 
 #[test]
+fn a_mariadb_that_would_not_listen_on_the_virtual_ip_is_refused_before_a_service_starts() {
+    if !namespaces_permitted(&["MariaDB with Debian's bind-address".into()]) {
+        return;
+    }
+    let sandbox = standby("bind-address", &[("db", "mariadb".to_string())]);
+    sandbox.write("/HA/etc/xcat/cfgloc", "mysql:dbname=xcatdb;host=10.5.106.7|xcatadmin|cluster\n");
+    sandbox.write("/HA/var/lib/mysql/ibdata1", "data\n");
+    sandbox.write("/stub/rules", "my_print_defaults --mysqld ;; out=--bind-address=127.0.0.1\\n\n");
+    let link = "rm -rf /var/lib/mysql; ln -s /HA/var/lib/mysql /var/lib/mysql";
+    let (code, said) = hawiz(&sandbox, &format!("{link}; {ACTIVATE}"));
+    assert!(code == Some(4) && said.contains("would listen only on 127.0.0.1"), "{said}");
+    assert_eq!(changes(&sandbox.read("/stub/trace")), [], "{said}");
+    sandbox.write("/stub/rules", "my_print_defaults --mysqld ;; out=--bind-address=0.0.0.0\\n\n");
+    let (code, said) = hawiz(&sandbox, ACTIVATE);
+    assert_eq!(code, Some(0), "{said}");
+    sandbox.delete();
+}
+
+#[test]
 fn hosts_that_only_the_last_active_node_knew_are_taken_over_and_given_back() {
     if !crate::support::is_long_test_wanted() {
         return;
