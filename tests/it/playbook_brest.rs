@@ -487,7 +487,8 @@ fn servers_whose_service_was_stopped_return_though_they_are_the_majority() {
 fn impatient(zone: &Zone) {
     let shipped = format!("{}/playbooks/brest.toml", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(&shipped).expect("it is shipped");
-    zone.cluster.write_file("impatient.toml", &text.replace("= \"3m\"", "= \"1s\"").replace("= \"20s\"", "= \"1s\""));
+    let text = ["3m", "60s", "20s"].iter().fold(text, |text, wait| text.replace(&format!("= \"{wait}\""), "= \"1s\""));
+    zone.cluster.write_file("impatient.toml", &text);
     let site = std::fs::read_to_string(zone.cluster.dir.join("hawiz.toml")).expect("it was written");
     zone.cluster.write_file("hawiz.toml", &site.replace(&shipped, "impatient.toml"));
 }
@@ -505,6 +506,77 @@ fn a_follower_that_cannot_catch_up_is_not_in_order_and_nobody_relies_on_it() {
     refused(&["run", "remove-server", "--on", "front2", "--set", "parity=any", "--yes", "--answers", "answers.toml"])
         .prints("http://front3:2633/RPC2 is behind");
     assert_eq!(zone.changes(), [""; 0]);
+}
+
+#[test]
+fn a_follower_that_does_not_apply_its_log_is_not_in_order_until_it_gets_the_leaders_database() {
+    let zone = meshed_zone(&THREE);
+    impatient(&zone);
+    zone.cluster.write_file("w/front3/database", "diverged");
+    answers(&zone, &LEAVE.replace("NODE", "front1"));
+    for args in [
+        &["status"][..],
+        &["run", "return", "--on", "front3", "--yes"],
+        &["failover", "--from", "front1", "--yes"],
+        &["run", "remove-server", "--on", "front1", "--set", "parity=any", "--yes", "--answers", "answers.toml"],
+    ] {
+        on_one_line(zone.cluster.hawiz(args).exits_with(4)).prints("front3 has applied its log only up to 41 of 42");
+    }
+    assert_eq!(zone.changes(), [""; 0]);
+    answers(&zone, &JOIN.replace("front4", "front3"));
+    three_times(&zone, &["run", "return", "--on", "front3", "--set", "resync=true"]);
+    assert_eq!(zone.saved("front3"), ["diverged"]);
+    // One that is only a moment late is in order.
+    zone.cluster.write_file("w/front3/slow", "");
+    zone.cluster.hawiz(&["status"]).exits_with(0);
+    no_password(&zone);
+}
+
+#[test]
+fn a_leader_that_does_not_apply_its_log_is_no_success_gives_nobody_its_database_and_can_step_down() {
+    let zone = meshed_zone(&THREE);
+    impatient(&zone);
+    zone.cluster.write_file("w/front1/database", "diverged");
+    let refused = |args: &[&str]| on_one_line(zone.cluster.hawiz(args).exits_with(4));
+    refused(&["run", "address", "--yes"]).prints("hawiz failover --from front1, then");
+    refused(&["run", "return", "--on", "front3", "--set", "resync=true", "--yes"]).prints("front1 has applied its log");
+    zone.cluster.hawiz(&["failover", "--from", "front1", "--yes"]).exits_with(0);
+    assert_eq!(zone.leader(), "front2");
+}
+
+#[test]
+fn status_reports_a_database_that_is_read_only_or_cannot_be_read() {
+    let zone = meshed_zone(&THREE);
+    zone.cluster.write_file("w/front1/read-only", "");
+    let said = on_one_line(zone.cluster.hawiz(&["status"]).exits_with(4)).prints("the database of front1 is read-only");
+    assert!(!said.out.contains("hawiz activate"), "this playbook has no such procedure: {}", said.out);
+    std::fs::remove_file(zone.cluster.dir.join("w/front1/read-only")).expect("it was put there");
+    zone.cluster.write_file("w/front2/one/one.d/db.conf", "PASSWD = \"wrong\"\n");
+    let said = on_one_line(zone.cluster.hawiz(&["status"])).prints("password authentication failed");
+    assert_ne!(said.code, Some(0));
+}
+
+#[test]
+fn status_names_a_server_that_the_site_file_lacks() {
+    let zone = zone_of(4, &THREE);
+    on_one_line(zone.cluster.hawiz(&["status"]).exits_with(4)).prints("the site file lacks http://front4:2633/RPC2;");
+    let zone = zone_of(4, &FOUR);
+    let servers = std::fs::read_to_string(zone.cluster.dir.join("w/zone/servers")).expect("it was written");
+    zone.cluster.write_file("w/zone/servers", &servers.replace("//front4:", "//front4.brest.example:"));
+    zone.cluster.hawiz(&["status"]).exits_with(0);
+}
+
+#[test]
+fn a_leader_without_the_address_and_a_server_without_its_number_get_a_remedy() {
+    let zone = meshed_zone(&THREE);
+    impatient(&zone);
+    let refused = |args: &[&str]| on_one_line(zone.cluster.hawiz(args).exits_with(4));
+    std::fs::remove_file(zone.cluster.dir.join("w/front1/float")).expect("it was put there");
+    refused(&["run", "address", "--yes"]).prints("systemctl restart opennebula on front1");
+    std::fs::copy(zone.cluster.dir.join("w/zone/servers"), zone.cluster.dir.join("w/front3/servers"))
+        .expect("it is there");
+    zone.cluster.write_file("w/front3/one/one.d/raft.conf", "SERVER_ID = -1\n");
+    refused(&["run", "return", "--on", "front3", "--yes"]).prints("set SERVER_ID in raft.conf of front3");
 }
 
 #[test]

@@ -115,10 +115,14 @@ struct SiteStatus<'a> {
     is_partly_active: bool,
     /// When the unfinished run began to take the service from the active node.
     gave_up_at: Option<String>,
+    /// The playbook has the procedure `activate`.
+    has_activate: bool,
 }
 
 fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>) -> Result<PrintedStatus, Fatal> {
-    let loaded = load::plan(common, "status", &args.set)?;
+    let files = load::files(common, &args.set)?;
+    let has_activate = files.playbook.procedure("activate").is_some();
+    let loaded = files.into_plan("status", args.set.on.clone(), None)?;
     let plan = &loaded.plan;
     let is_one_of_several = !args.sites.is_empty();
     let translated = language::translate_for_display(common, plan)?;
@@ -200,6 +204,7 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
         run_holder,
         is_partly_active,
         gave_up_at,
+        has_activate,
     };
     let style = Style::stdout(color_mode(common), verbosity(common));
     let text = if common.output == Some(OutputArg::Json) {
@@ -330,6 +335,7 @@ impl SiteStatus<'_> {
             has_pending_clean_up: self.record.as_ref().is_some_and(|record| !record.debts.is_empty()),
             missing_standbys: redundancy::missing_standbys(&self.inspection.members),
             is_exclusive: self.plan.exclusive,
+            has_activate: self.has_activate,
         };
         situation.next_commands()
     }

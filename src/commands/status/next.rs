@@ -28,6 +28,8 @@ pub(super) struct Situation<'a> {
     pub missing_standbys: Vec<&'a str>,
     /// Only one node may be active.
     pub is_exclusive: bool,
+    /// The playbook has the procedure `activate`.
+    pub has_activate: bool,
 }
 
 impl Situation<'_> {
@@ -79,7 +81,10 @@ impl Situation<'_> {
                     add("If no other node has taken over".into(), for_site(format!("activate --on {node}")));
                 }
             }
-            SystemState::CheckFailed => add("See what is missing".into(), for_site("activate --dryrun".into())),
+            SystemState::CheckFailed if self.has_activate => {
+                add("See what is missing".into(), for_site("activate --dryrun".into()));
+            }
+            SystemState::CheckFailed => add("Correct the cause, then check again".into(), for_site("status".into())),
             _ => {}
         }
         if matches!(self.state, SystemState::Unknown | SystemState::PeerUnknown) {
@@ -127,6 +132,7 @@ mod tests {
             has_pending_clean_up: false,
             missing_standbys: Vec::new(),
             is_exclusive: true,
+            has_activate: true,
         }
     }
 
@@ -162,6 +168,10 @@ mod tests {
                 vec!["nodes", "settle"],
             ),
             (Situation { is_exclusive: false, ..situation(CheckFailed, &[], &[]) }, vec!["activate --dryrun"]),
+            (
+                Situation { is_exclusive: false, has_activate: false, ..situation(CheckFailed, &[], &[]) },
+                vec!["status"],
+            ),
             (Situation { is_exclusive: false, ..lost() }, vec!["nodes"]),
             (lost(), vec!["failover --from a --unplanned", "nodes"]),
             (Situation { last_active: None, ..lost() }, vec!["failover --from a --unplanned", "nodes"]),

@@ -11,12 +11,13 @@ use std::net::TcpListener;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
-const PROGRAMS: [&str; 20] = [
+const PROGRAMS: [&str; 21] = [
     "systemctl",
     "pgrep",
     "ip",
     "onezone",
     "onedb",
+    "psql",
     "ssh",
     "scp",
     "ssh-keygen",
