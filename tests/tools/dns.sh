@@ -12,7 +12,7 @@ zone() { # FILE RECORD...
   printf '%s\n' "\$TTL 86400" '@ SOA ns root 1 3600 600 86400 300' '@ NS ns' 'ns A 127.0.0.1' "$@" >"$file"
 }
 zone inside 'db A 10.0.0.2' 'same A 10.0.0.1' 'both A 10.0.0.2' 'both AAAA fd00::2' 'alias 5 CNAME short' 'short 5 A 10.0.0.1' \
-  'sub NS elsewhere.test.'
+  'sub NS elsewhere.test.' '*.wild 5 A 10.0.0.7' 'own.wild 5 A 10.0.0.7' '*.own.wild 5 A 10.0.0.7'
 zone outside 'db 5 A 10.0.0.1'
 zone two '@ NS ns2' 'ns2 A 127.0.0.1' 'ns2 A 127.0.0.2' 'db 5 A 10.0.0.2'
 cp two copy
@@ -48,6 +48,14 @@ says "[Already]"
 never_says "note:"
 steps 4 "$(record db.one.test 10.0.0.3 wrong)"
 says "does not accept updates"
+
+say "the undo leaves a name to its wildcard, and restores a record of its own"
+steps 0 "$(record db.wild.one.test 10.0.0.1)" "$(record own.wild.one.test 10.0.0.1)"
+has db.wild.one.test "5 10.0.0.1"
+undo
+printf '%s\n' 'server 127.0.0.1' 'update delete *.wild.one.test A' 'update add *.wild.one.test 5 A 10.0.0.8' send | nsupdate -k k.key
+has db.wild.one.test "5 10.0.0.8"
+has own.wild.one.test "5 10.0.0.7"
 
 say "the address of an alias is not its own"
 steps 4 "$(record alias.one.test 10.0.0.1)"

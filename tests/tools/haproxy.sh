@@ -14,8 +14,11 @@ backend light 'server none 127.0.0.1:7002 weight 0'
 backend persists 'option persist' 'stick-table type ip size 9' 'stick on src'
 backend chosen 'use-server old if TRUE'
 backend kept 'load-server-state-from-file local' "server-state-file-name $dir/kept.state"
+printf '%s\n' 'listen standby' 'bind 127.0.0.1:7020' 'stick-table type ip size 9' 'stick on dst' 'server old 127.0.0.1:7001' \
+  'server new 127.0.0.1:7002 backup' 'listen equal' 'bind 127.0.0.1:7030' 'stick-table type ip size 9' 'stick on dst' \
+  'server old 127.0.0.1:7001' 'server new 127.0.0.1:7002' >>haproxy.cfg
 haproxy -D -p pid -f haproxy.cfg
-connections() { [ "$(ss -Htn state established 'dport = :7001' | grep -c .)" = "$1" ]; }
+connections() { [ "$(ss -Htn state established "dport = :${2-7001}" | grep -c .)" = "$1" ]; }
 connect() { python3 -c 'import socket, sys, time
 held = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); time.sleep(3600)' "$1" & }
 of() { echo "{ socket = '$dir/${2-admin}', backend = 'db', server = '$1' }"; }
@@ -74,4 +77,24 @@ steps 0 "$(only light)"
 says "forgets this choice"
 steps 0 "$(only kept)"
 never_says "note:"
+
+if ! haproxy -v | grep -q 'version 1\.8\.0'; then
+  say "the undo takes sessions and stuck clients from a backup server"
+  steps 0 "$(only standby)"
+  connect 7020
+  await connections 1 7002
+  undo
+  never_says "stick table"
+  await connections 0 7002
+  connect 7020
+  await connections 2
+
+  say "a server of equal rank keeps them, with a note"
+  steps 0 "$(only equal)"
+  connect 7030
+  await connections 1 7002
+  undo
+  says "the stick table of equal still sends clients to new"
+  connections 1 7002 || fail "its session was ended"
+fi
 say "well done"

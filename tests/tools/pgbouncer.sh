@@ -57,6 +57,22 @@ leads other 127.0.0.4
 steps 0 "$(pool resume shop)" "$(pool resume '*')" "$(pool resume mail)"
 for name in one two; do ! is_paused "$name" || fail "$name is paused"; done
 
+say "only the host in force is replaced, not one in a quoted value"
+cp more.ini good.ini
+entry="shop = host=127.0.0.8 connect_query='set application_name = ''a host=x''' host=127.0.0.4 application_name='b host=y'"
+echo "$entry" >more.ini
+steps 0 "$(host "'shop'" 127.0.0.5)"
+leads shop 127.0.0.5
+is "$(cat more.ini)" "$(echo "$entry" | sed 's/127.0.0.4/127.0.0.5/')"
+undo
+is "$(cat more.ini)" "$entry"
+cp good.ini more.ini
+for name in one two; do console "$name" RELOAD; done
+
+say "the pause of a database that only the fallback entry serves is refused early"
+steps 4 "$(pool pause derived)"
+says "serves derived only by the entry"
+
 say "a file that PgBouncer does not read is refused early"
 printf '%s\n' '[databases]' 'shop = host=127.0.0.1' '[pgbouncer]' "unix_socket_dir = $dir/two" >copy.ini
 steps 4 "$(host "'shop'" 127.0.0.5 copy)"

@@ -81,7 +81,7 @@ pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe,
              _haproxy_note_only @socket@ @backend@ @server@{folder}"
         )),
         args.fill_change(&format!("haproxy_set_states @socket@ @backend@ @server@=ready{keep}")),
-        RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep}"))),
+        RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep} &&\n  _haproxy_stands_back @socket@ @backend@ @server@"))),
     )
     .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@ &&\n  _haproxy_only_fits @socket@ @backend@ @server@")))
 }
@@ -94,7 +94,14 @@ fn pause_or_resume(p: &Pool, fill: &dyn ParamResolver, state: &str, [run, undo]:
     args.take_param("config", &p.config, ParamShape::Path)?;
     args.take_param("database", &p.database, ParamShape::NameOrStar)?;
     let done = args.fill_look(&format!("pgbouncer_pool_is {state} @config@ @database@"));
-    let guard = args.fill_look("_pgbouncer_each @config@ pgbouncer_column @database@ paused 2>&1 >/dev/null || exit 4");
+    let own = if run == PAUSE {
+        "_pgbouncer_each @config@ _pgbouncer_not_derived @database@ || [ $? != 1 ] || exit 1\n"
+    } else {
+        ""
+    };
+    let guard = args.fill_look(&format!(
+        "{own}_pgbouncer_each @config@ pgbouncer_column @database@ paused 2>&1 >/dev/null || exit 4"
+    ));
     Ok(Recipe::plain(done, args.fill_change(run), RecipeUndo::Run(args.fill_change(undo))).guarded(guard))
 }
 

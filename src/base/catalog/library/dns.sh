@@ -18,12 +18,20 @@ _dns_records_of() {
   _o=$(_dns_question "$1" "$2" "$3" -q "$4." -t "$5") || return 126
   printf '%s\n' "$_o" | awk -v n="$4." -v t="$5" '$4 == t && tolower($1) == tolower(n) { print $2, $5 }'
 }
+_dns_from_wildcard() {
+  # SERVER KEY NAME TYPE: does its answer come from a wildcard? Then names below it have one too.
+  # The condition of an update is the proof, because it ignores wildcards. It changes nothing
+  [ -n "$(_dns_records_of "$1" "$2" 2 "*.$3" "$4" 2>/dev/null)" ] &&
+    printf '%s\n' "server $1" "prereq nxrrset $3. $4" send | nsupdate -t 5 ${2:+-k "$2"} >/dev/null 2>&1
+}
 dns_record_is() {
   # SERVER NAME ADDRESS TTL [KEY]: is this the name's only record of its family? Prints the
-  # records, a line each: TTL ADDRESS
+  # records, a line each: TTL ADDRESS. An undo must not restore those of a wildcard as its own
   case $3 in *:*) _type=AAAA _other=A ;; *) _type=A _other=AAAA ;; esac
   _has=$(_dns_records_of "$1" "${5-}" 2 "$2" "$_type") || return 126
-  printf '%s\n' "$_has"
+  if [ -z "$_has" ] || [ "$_has" = "$4 $3" ] || ! _dns_from_wildcard "$1" "${5-}" "$2" "$_type"; then
+    printf '%s\n' "$_has"
+  fi
   printf '%s\n' "$_has" | awk -v n="$2" 'NF { all = all " " $2; ttl = $1 }
     END { print n " has" (all == "" ? " no address" : all ", TTL " ttl) }' >&2
   [ "$_has" = "$4 $3" ] || return 1

@@ -159,15 +159,35 @@ pgbouncer_resume_pool() {
   *) pgbouncer_console -c "RESUME \"$1\"" ;;
   esac
 }
+_pgbouncer_host_awk() {
+  # prints the awk function host(TEXT). It reads a connection string pair by pair, as PgBouncer does,
+  # so a quoted value is one word and the last host counts. It sets `from` and `size` of that value
+  printf '%s\n' 'function host(text,   done, pair) { from = size = 0
+    while (match(text, /^[ \t]*[^ \t=]+[ \t]*=[ \t]*/)) {
+      pair = substr(text, 1, RLENGTH); done += RLENGTH; text = substr(text, RLENGTH + 1)
+      if (!match(text, /^(\047[^\047]*\047)+/) && !match(text, /^[^\047 \t\r][^ \t\r]*/)) break
+      if (pair ~ /^[ \t]*host[ \t]*=/) { from = done + 1; size = RLENGTH }
+      done += RLENGTH; text = substr(text, RLENGTH + 1) }
+    return size }'
+}
 _pgbouncer_entries() {
   # CONFIG: the entries of [databases] that are in force, with tabs: NAME LINE FILE HOST
   _all=$(_pgbouncer_settings "$1") || return 126
-  printf '%s\n' "$_all" | awk -F '\t' '$1 == "databases" { h = ""
-      if (match(" " $5, / host *= *[^ ]+/)) { h = substr(" " $5, RSTART, RLENGTH); sub(/^[^=]*= */, "", h) }
+  printf '%s\n' "$_all" | awk -F '\t' "$(_pgbouncer_host_awk)"'
+    $1 == "databases" { h = host($5) ? substr($5, from, size) : ""
       gsub(/\047/, "", h)
       if (!($2 in entry)) order[++n] = $2
       entry[$2] = $2 "\t" $3 "\t" $4 "\t" h }
     END { for (i = 1; i <= n; i++) print entry[order[i]] }'
+}
+_pgbouncer_not_derived() {
+  # DATABASE: a guard. PgBouncer lists a database that comes from `*` only while it is in use, so
+  # its pause could be neither seen nor ended
+  _all=$(_pgbouncer_entries "$_config") || return 126
+  printf '%s\n' "$_all" | awk -F '\t' -v d="$1" '$1 == d { own = 1 } $1 == "*" { star = 1 }
+    END { exit star && !own }' && return
+  echo "$_config serves $1 only by the entry \`*\`: give it an entry of its own, or use \`database = \"*\"\`"
+  return 1
 }
 pgbouncer_entry() {
   # CONFIG DATABASE: sets $_file, $_line and $_written (the host) of the entry that is in
@@ -179,10 +199,14 @@ pgbouncer_entry() {
   _written=${_all%% *} _file=${_all#* }
 }
 _pgbouncer_with_host() {
-  # FILE LINE HOST: prints the file with this host in that line
-  awk -v n="$2" -v h="$3" 'NR == n && match($0, /[= \t]host[ \t]*=[ \t]*[^ \t\r]+/) {
-      old = substr($0, RSTART + 1, RLENGTH - 1); sub(/^host[ \t]*=[ \t]*/, "", old)
-      $0 = substr($0, 1, RSTART + RLENGTH - length(old) - 1) h substr($0, RSTART + RLENGTH) }
+  # FILE LINE HOST: prints the file with this host in that line. If the new line would not read
+  # back with this host, it stays as it is and this fails
+  awk -v n="$2" -v h="$3" "$(_pgbouncer_host_awk)"'
+    NR == n { name = substr($0, 1, index($0, "=")); value = substr($0, length(name) + 1)
+      if (host(value)) value = substr(value, 1, from - 1) h substr(value, from + size)
+      if (host(value) && substr(value, from, size) == h) $0 = name value; else wrong = name }
+    END { if (wrong != "") { print "line " n " (" wrong " ...): its host is not understood; set it by hand" | "cat >&2"
+      exit 1 } }
     { print }' "$1"
 }
 _pgbouncer_hosts() {

@@ -132,3 +132,28 @@ _haproxy_note_only() {
   ) || :
   [ -z "$_notes" ] || echo "note: $(printf '%s\n' "$_notes" | tr '\n' ' ')" >&2
 }
+_haproxy_stands_back() {
+  # SOCKET BACKEND SERVER: after its former state is restored. A backup or drained server would keep
+  # its sessions, and by a stick table its clients. It loses both if another server takes them
+  _stat=$(haproxy_ask "$1" 'show stat') || return $?
+  _role=$(printf '%s\n' "$_stat" | awk -F , -v b="$2" -v s="$3" '$1 != b || $33 != 2 { next }
+    $2 == s { id = $29; backup = $21; state = $18; next }
+    $18 ~ /^(UP|no check)/ && $19 > 0 { any = 1; if (!$21 || id == "") preferred = 1 }
+    END { if (any && id != "" && state !~ /^MAINT/)
+      print (state ~ /^DRAIN/ || backup && preferred ? "spare" : "equal"), id }')
+  [ -n "$_role" ] || return 0
+  _stuck="table $2 data.server_id eq ${_role#* }"
+  if [ "${_role% *}" = spare ]; then
+    # Before, for clients that reconnect at once; after, for entries that a session held. There may be no table.
+    haproxy_ask "$1" "clear $_stuck" >/dev/null && haproxy_tell "$1" "shutdown sessions server $2/$3" &&
+      haproxy_ask "$1" "clear $_stuck" >/dev/null || return $?
+    _haproxy_note_reach "$1" "$2" is "$3"
+  fi
+  if haproxy_ask "$1" "show $_stuck" | grep -q ' key='; then
+    echo "note: the stick table of $2 still sends clients to $3; \`clear $_stuck\` at $1 ends that" >&2
+  fi
+  _haproxy_settings "$1" "$2" 2>/dev/null | awk -v b="$2" -v s="$3" '$1 == "cookie" { by = "a cookie" }
+    $1 == "stick" { for (i = 3; i < NF; i++) if ($i == "table" && $(i + 1) != b) by = "the stick table " $(i + 1) }
+    END { if (by != "") print "note: " by " may still send clients of " b " to " s "; maintenance of " s " ends that" }
+  ' >&2
+}
