@@ -87,7 +87,8 @@ impl Notifier {
                 self.queue(NotifyEvent::Failure, &text, json!({ "step": title, "node": node, "why": why }));
             }
             Event::RunFinished { verdict, exit, why, service, .. } => {
-                let times = service.as_ref().map(|s| format!(". {}", service_time_text(s))).unwrap_or_default();
+                let times =
+                    service.as_ref().map(|s| format!(". {}", service_time_text(s, *verdict))).unwrap_or_default();
                 let text = format!("{what} ended: {}{times}", report::ended(*verdict, why.as_deref()));
                 let why = why.as_deref().map(cut);
                 let more = json!({ "verdict": verdict, "exit": exit, "why": why, "service": service });

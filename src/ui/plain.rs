@@ -238,7 +238,7 @@ pub fn describe_event(event: &Event) -> (LogLevel, String, Option<&'static str>)
                 text.push_str(&format!("; because: {why}"));
             }
             if let Some(time) = service {
-                let sentence = service_time_text(time);
+                let sentence = service_time_text(time, *verdict);
                 text.push_str(&format!("; {}", sentence.trim_end_matches('.')));
             }
             for (node, state) in nodes {

@@ -104,7 +104,7 @@ pub fn final_summary(end: &RunEnd<'_>, style: &Style) -> Vec<String> {
         out.extend(wrap_indented(&format!("  {verdict_text}"), style.width));
     }
     if let Some(time) = &end.service {
-        let lines = wrap_indented(&format!("  {}", service_time_text(time)), style.width);
+        let lines = wrap_indented(&format!("  {}", service_time_text(time, end.verdict)), style.width);
         let emphasis = (time.still_down || time.is_late() == Some(true)).then_some(Emphasis::Bad);
         out.extend(lines.into_iter().map(|l| emphasis.map_or(l.clone(), |e| style.paint(e, &l))));
     }

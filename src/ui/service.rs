@@ -1,6 +1,7 @@
 //! Texts about the time without service.
 
 use super::layout::time_span;
+use crate::records::event::Verdict;
 use crate::records::service_time::{Outage, ServiceTime};
 use std::time::Duration;
 
@@ -15,8 +16,8 @@ pub fn outage_text(outage: &Outage, down: Duration) -> String {
     }
 }
 
-/// The times at the end of a failover, as a sentence.
-pub fn service_time_text(time: &ServiceTime) -> String {
+/// The times at the end of an invocation, as a sentence.
+pub fn service_time_text(time: &ServiceTime, verdict: Verdict) -> String {
     let ms = |ms: u64| time_span(Duration::from_millis(ms));
     let at_least = if time.at_least { "at least " } else { "" };
     let target = match (time.target_ms, time.is_late()) {
@@ -24,15 +25,13 @@ pub fn service_time_text(time: &ServiceTime) -> String {
         (Some(target), _) => format!(" (target {})", ms(target)),
         _ => String::new(),
     };
-    match time.still_down {
-        true => format!("The service has been down for {at_least}{}{target}.", ms(time.down_ms)),
-        false => {
-            format!(
-                "Failover finished in {}, {at_least}{} without service{target}.",
-                ms(time.took_ms),
-                ms(time.down_ms)
-            )
+    let down = format!("{at_least}{}", ms(time.down_ms));
+    match verdict {
+        _ if time.still_down => format!("The service has been down for {down}{target}."),
+        Verdict::Completed | Verdict::Degraded => {
+            format!("Failover finished in {}, {down} without service{target}.", ms(time.took_ms))
         }
+        _ => format!("The service was down for {down}{target}."),
     }
 }
 
@@ -44,9 +43,21 @@ mod tests {
     fn the_end_of_a_failover_names_the_times_and_the_target() {
         let time =
             ServiceTime { took_ms: 6_120, down_ms: 3_900, still_down: false, at_least: false, target_ms: Some(30_000) };
-        assert_eq!(service_time_text(&time), "Failover finished in 6.1 s, 3.9 s without service (target 30 s).");
+        for verdict in [Verdict::Completed, Verdict::Degraded] {
+            let text = "Failover finished in 6.1 s, 3.9 s without service (target 30 s).";
+            assert_eq!(service_time_text(&time, verdict), text);
+        }
         let late = ServiceTime { down_ms: 130_000, still_down: true, at_least: true, ..time };
         let text = "The service has been down for at least 2 min 10 s (target of 30 s missed).";
-        assert_eq!(service_time_text(&late), text);
+        assert_eq!(service_time_text(&late, Verdict::Failed), text);
+    }
+
+    #[test]
+    fn only_a_finished_failover_is_called_finished() {
+        use Verdict::*;
+        let time = ServiceTime { took_ms: 44_000, down_ms: 3_900, still_down: false, at_least: false, target_ms: None };
+        for verdict in [RolledBack, Stuck, Failed, Stopped, Unknown, Locked, NotReady, Declined, Dry] {
+            assert_eq!(service_time_text(&time, verdict), "The service was down for 3.9 s.", "{verdict:?}");
+        }
     }
 }
