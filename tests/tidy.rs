@@ -33,7 +33,7 @@ const IMPORTS: [(&str, &str); 30] = [
     ("journal", "digest plan planner problem records suggestion trust"),
     ("ui", "catalog escape plan records shell"),
     ("session", "escape journal node_client plan records shell transport"),
-    ("prompt", "escape plan playbook question records shell signal site ui"),
+    ("prompt", "digest escape plan playbook question records shell signal site ui"),
     ("engine", "catalog mask node_client plan problem question records shell signal spelling suggestion"),
     ("console", "cli escape problem suggestion ui"),
     ("load", "cli console digest plan planner playbook problem prompt shell site spelling suggestion translate trust"),

@@ -149,6 +149,12 @@ pub enum Command {
         /// Format of the plan: text, md (a checklist to print), sh (commands to paste), json
         #[arg(long, default_value = "text", value_name = "FORMAT")]
         format: PlanFormat,
+        /// Show what has changed since the answers file was written, and write new digests into it
+        #[arg(long, requires = "answers", conflicts_with = "format")]
+        renew: bool,
+        /// With --renew: the plan of a run that leaves out NODE, because it is attested as off
+        #[arg(long, value_name = "NODE", requires = "renew", hide_short_help = true)]
+        attest: Vec<String>,
     },
     /// Run the checks of a procedure; change nothing
     Check {

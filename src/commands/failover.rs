@@ -205,6 +205,18 @@ pub(super) fn load_plan(
     make_plan(common, load::files(common, inputs)?, roles, inputs, &contact, &[])
 }
 
+/// The roles that the command line names.
+pub(super) fn requested_roles(roles: &FailoverArgs, inputs: &InputArgs) -> Result<FailoverRequest, Fatal> {
+    let to = match (&roles.to, &inputs.on) {
+        (Some(to), Some(on)) if to != on => {
+            return Err(Fatal::new(Exit::Usage, format!("`--to {to}` and `--on {on}`: only one node can take over"))
+                .hint("`--to NODE` says which"));
+        }
+        (to, on) => to.clone().or_else(|| on.clone()),
+    };
+    Ok(FailoverRequest { from: roles.from.clone(), to, unplanned: roles.unplanned })
+}
+
 fn make_plan(
     common: &GlobalArgs,
     mut files: LoadedFiles,
@@ -213,14 +225,7 @@ fn make_plan(
     contact: &Contact,
     attest: &[String],
 ) -> Result<PlanWithFleet, Fatal> {
-    let to = match (&roles.to, &inputs.on) {
-        (Some(to), Some(on)) if to != on => {
-            return Err(Fatal::new(Exit::Usage, format!("`--to {to}` and `--on {on}`: only one node can take over"))
-                .hint("`--to NODE` says which"));
-        }
-        (to, on) => to.clone().or_else(|| on.clone()),
-    };
-    let mut roles = FailoverRequest { from: roles.from.clone(), to, unplanned: roles.unplanned };
+    let mut roles = requested_roles(roles, inputs)?;
     let is_exclusive = files.playbook.procedure("inactive").is_some();
     let mut fleet = None;
     if contact.nodes && is_exclusive && known_source(&files.playbook, &files.site, &roles).is_none() {

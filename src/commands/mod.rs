@@ -11,6 +11,7 @@ mod init;
 mod nodes;
 mod plan;
 mod playbooks;
+mod renew;
 mod report;
 mod resume;
 mod resume_dry_run;
@@ -108,7 +109,10 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
         Command::Run { procedure, go } => run::run_procedure(common, &procedure, &go),
         // Its exit code may tell the state of the system.
         Command::Status(args) => return status::run(common, &args),
-        Command::Plan { procedure, roles, set, format } => plan::run(common, &procedure, &roles, &set, format),
+        Command::Plan { procedure, roles, set, renew: true, attest, .. } => {
+            renew::run(common, &procedure, &roles, &set, attest)
+        }
+        Command::Plan { procedure, roles, set, format, .. } => plan::run(common, &procedure, &roles, &set, format),
         Command::Check { procedure, roles, set, wait } => {
             check::run(common, procedure.as_deref().unwrap_or("activate"), &roles, &set, wait)
         }

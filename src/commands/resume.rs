@@ -91,7 +91,7 @@ pub(super) fn run(common: &GlobalArgs, request: ResumeRequest) -> CommandResult 
     if !interactive && undo {
         require_rollback_answer(&plan, &state, &answers, answer.yes)?;
     } else if !interactive {
-        unattended::require_answers(common, &plan, &state, (&answers, answer.yes), folders)?;
+        unattended::require_answers(common, &plan, &state, (&answers, answer.yes), None, folders)?;
     }
     // The state directory has runs of all systems. The question before a rollback names the system itself.
     if !(undo && interactive) {

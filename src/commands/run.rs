@@ -56,7 +56,7 @@ pub(super) fn start(
     let folders = Folders { site: &loaded.site_folder, state: &state_dir };
     if !interactive {
         let answers = (&loaded.answers, args.answer.yes);
-        unattended::require_answers(common, plan, &RunState::default(), answers, folders)?;
+        unattended::require_answers(common, plan, &RunState::default(), answers, loaded.renewal.clone(), folders)?;
     }
     check_state_dirs(plan, &state_dir)?;
     let comment = failover::require_reason(&loaded, &state_dir, args, interactive)?;

@@ -14,8 +14,8 @@ use crate::plan::{self, Plan, Procedure};
 use crate::planner::{self, FailoverRequest, FileIndexes, PlanRequest};
 use crate::playbook::{InputKind, InputValue, Located, Playbook};
 use crate::problem::{Exit, Fatal, Problem, Problems};
-use crate::prompt::answers::outdated;
-use crate::shell::Value;
+use crate::prompt::answers::{is_for_another_plan, outdated};
+use crate::shell::{Value, quote};
 use crate::site::{self, AnswersFile, Notify, Site};
 use crate::suggestion::{Hint, SuggestedCommand};
 use crate::{spelling, trust};
@@ -29,6 +29,8 @@ use std::time::Duration;
 pub(crate) struct LoadedPlan {
     pub plan: Plan,
     pub answers: AnswersFile,
+    /// The command that renews the answers file for this plan.
+    pub renewal: Option<Hint>,
     pub site_folder: PathBuf,
     /// A failover that follows another one within this time needs a reason.
     pub min_interval: Option<Duration>,
@@ -43,7 +45,8 @@ pub(crate) struct LoadedFiles {
     pub this_machine: Option<String>,
     /// Nodes that are attested as off.
     pub off: Vec<String>,
-    answers: AnswersFile,
+    pub answers: AnswersFile,
+    inputs: InputArgs,
     sets: Vec<(String, Value)>,
     places: Vec<(String, usize, Range<usize>)>,
     sources: Vec<plan::SourceFile>,
@@ -114,7 +117,8 @@ pub(crate) fn files(common: &GlobalArgs, inputs: &InputArgs) -> Result<LoadedFil
     let (Some(site), Some(playbook)) = (site, playbook) else { return Err(problems.into()) };
     let this_machine = this_machine::find_this_machine(&site);
     let files = FileIndexes { playbook: playbook_index, site: site_index };
-    Ok(LoadedFiles { site, playbook, this_machine, off: Vec::new(), answers, sets, places, sources, files, problems })
+    let (off, inputs) = (Vec::new(), inputs.clone());
+    Ok(LoadedFiles { site, playbook, this_machine, off, answers, inputs, sets, places, sources, files, problems })
 }
 
 /// A value as `--set` would give it: list items on lines. A line end after a single item marks it as an
@@ -169,23 +173,44 @@ impl LoadedFiles {
         roles: Option<FailoverRequest>,
     ) -> Result<LoadedPlan, Fatal> {
         let plan = self.make_plan(procedure, target, roles)?;
+        let renewal = self.renewal(&plan);
         let LoadedFiles { site, playbook, answers, .. } = self;
-        let outdated = outdated(&plan, &answers);
+        let refuse = |exit, text: String| Fatal::new(exit, text).hint(renewal.clone().unwrap_or_default());
+        let outdated = outdated(&plan, &answers, true);
         if !outdated.is_empty() {
-            return Err(Fatal::new(
-                Exit::NotReady,
-                format!("these answers are outdated; nothing was run:\n  {}", outdated.join("\n  ")),
-            )
-            .hint("read the plan and write new answers: without --answers and with `</dev/null` hawiz prints a file to fill in"));
+            let text = format!("these answers are outdated; nothing was run:\n  {}", outdated.join("\n  "));
+            return Err(refuse(Exit::NotReady, text));
         }
-        if let Some(digest) = answers.plan.as_ref().filter(|digest| digest.value != plan.digest) {
-            let text = format!("the answers are for plan `{}`, but this is plan `{}`", digest.value, plan.digest);
-            return Err(Fatal::new(Exit::Usage, text).hint("read the plan again and write new answers"));
+        if let Some(digest) = answers.plan.as_ref().filter(|digest| !plan.has_digest(digest)) {
+            let (old, new) = (&digest.value, plan.answers_digest());
+            return Err(refuse(Exit::Usage, format!("the answers are for plan `{old}`, but this is plan `{new}`")));
         }
         let min_interval = site.min_interval.or(playbook.min_interval);
         // The process needs no memory back before it ends, and freeing a large tree takes time.
         std::mem::forget(playbook);
-        Ok(LoadedPlan { plan, answers, site_folder: site.folder, min_interval, notify: site.notify })
+        Ok(LoadedPlan { plan, answers, renewal, site_folder: site.folder, min_interval, notify: site.notify })
+    }
+
+    /// The command that renews the answers file. It names every node, because `plan` contacts none.
+    fn renewal(&self, plan: &Plan) -> Option<Hint> {
+        let file = self.inputs.answers.as_ref()?;
+        if is_for_another_plan(plan, &self.answers) {
+            return Some(format!("the file has no gate of `{}`; it is for another procedure", plan.procedure).into());
+        }
+        let word = |bytes: &[u8]| String::from_utf8_lossy(&quote(bytes)).into_owned();
+        let mut words = vec!["plan".into(), word(plan.procedure.as_str().as_bytes())];
+        // A value that begins with `-` would be read as a flag.
+        let mut flag = |name: &str, value: &[u8]| {
+            words.push(format!("--{name}{}{}", if value.starts_with(b"-") { '=' } else { ' ' }, word(value)));
+        };
+        plan.source().iter().for_each(|node| flag("from", node.as_bytes()));
+        plan.target.iter().for_each(|node| flag(if plan.failover.is_some() { "to" } else { "on" }, node.as_bytes()));
+        self.off.iter().for_each(|node| flag("attest", node.as_bytes()));
+        self.inputs.sets.iter().for_each(|set| flag("set", set.as_bytes()));
+        flag("answers", file.as_os_str().as_bytes());
+        words.extend(plan.lost_node().map(|_| "--unplanned".into()));
+        let command = SuggestedCommand::for_site(words.join(" ") + " --renew");
+        Some(Hint::command("to see what has changed and to renew the file", command))
     }
 }
 

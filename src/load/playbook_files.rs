@@ -4,7 +4,7 @@
 use super::language::BUILTIN_SUFFIX;
 use super::{read_trusted, relative_to_cwd, source_entry};
 use crate::plan::SourceFile;
-use crate::playbook::Playbook;
+use crate::playbook::{Playbook, ShippedFile};
 use crate::problem::{Exit, Fatal, Problems, did_you_mean};
 use crate::trust;
 use std::path::{Path, PathBuf};
@@ -22,6 +22,9 @@ const BUILTIN_PLAYBOOKS: [(&str, &str); 7] = [
     ("valkey", include_str!("../../playbooks/valkey.toml")),
     ("xcat", include_str!("../../playbooks/xcat.toml")),
 ];
+
+/// Lines of `PLAYBOOK PART NUMBER`; see [`ShippedFile::revisions`].
+const REVISIONS: &str = include_str!("../../playbooks/revisions.txt");
 
 /// Path and text of a playbook. `folder`: where relative paths and `playbooks/` start.
 pub(crate) fn find_playbook(name: &str, folder: &Path) -> Result<(String, Vec<u8>), Fatal> {
@@ -60,12 +63,39 @@ pub(crate) fn parse_playbook(
     problems: &mut Problems,
     sources: &mut Vec<SourceFile>,
 ) -> Option<(Playbook, usize)> {
+    let mut builtin = Vec::from_iter(builtin_name(path, text.as_ref()).map(|name| (path.to_string(), name)));
     let find = &mut |from: &str, name: &str| {
         let (path, text) = find_included(from, name)?;
+        builtin.extend(builtin_name(&path, &text).map(|name| (path.clone(), name)));
         sources.push(source_entry(INCLUDED, Path::new(&path), &text));
         Ok((path, text))
     };
-    Playbook::parse_with_included(path, text, find, problems)
+    let (mut playbook, index) = Playbook::parse_with_included(path, text, find, problems)?;
+    // The places of each file follow those of the file that was read before it.
+    let files = &problems.files[index..];
+    let ends = files.iter().skip(1).map(|next| next.start).chain([usize::MAX]);
+    for (file, end) in files.iter().zip(ends) {
+        if let Some((_, name)) = builtin.iter().find(|(path, _)| *path == file.name) {
+            let (places, revisions) = (file.start..end, revisions(REVISIONS, name));
+            playbook.shipped.push(ShippedFile { name: name.to_string(), places, revisions });
+        }
+    }
+    Some((playbook, index))
+}
+
+/// The name of a playbook that comes from the binary. A copy on disk is the site's own, even with the same text.
+fn builtin_name(path: &str, text: &[u8]) -> Option<&'static str> {
+    let name = path.strip_suffix(BUILTIN_SUFFIX)?.strip_suffix(".toml")?;
+    BUILTIN_PLAYBOOKS.iter().find(|builtin| builtin.0 == name && builtin.1.as_bytes() == text).map(|(name, _)| *name)
+}
+
+fn revisions(list: &str, playbook: &str) -> Vec<(String, u32)> {
+    let revision = |line: &str| {
+        let mut words = line.split_whitespace();
+        words.next().filter(|name| *name == playbook)?;
+        Some((words.next()?.to_string(), words.next()?.parse().ok()?))
+    };
+    list.lines().filter_map(revision).collect()
 }
 
 /// Path and text of a file that a playbook includes. A path starts in the folder of that playbook. A name means the playbook in the
@@ -109,4 +139,15 @@ pub(crate) fn list_playbooks(folder: &Path) -> Result<Vec<(String, String)>, Fat
     }
     playbooks.sort();
     Ok(playbooks)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn revisions_are_read_for_one_playbook() {
+        let list = "# xcat * 9\nxcat activate/go 2  # why\nosmh * 3\n\nxcat functions.f 1\n";
+        assert_eq!(revisions(list, "xcat"), [("activate/go".into(), 2), ("functions.f".into(), 1)]);
+    }
 }

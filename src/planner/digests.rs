@@ -1,6 +1,8 @@
-//! Digests of a plan and of its stages.
+//! Digests of the commands of a plan and of its stages. They show that a stored plan is whole. Answers files have the digests of
+//! [`super::decisions`]; those of older versions have these.
 //!
 //! Invariant: a digest covers everything that a node or an operator sees, and nothing about the files from which the plan was made.
+//! Invariant: the same commands have the same digest in every version.
 
 use super::fence;
 use crate::digest;

@@ -281,6 +281,7 @@ impl<'a> Planner<'a> {
         let mut status = Vec::new();
         for d in &devices {
             let agent = &d.fence.agent.value;
+            self.note_fence_device(node, d.fence, &d.options);
             let run = ShellCommand { stdin: d.stdin("off"), ..ShellCommand::new(catalog::fence::off(agent)) };
             let deadline = d.fence.deadline.unwrap_or_else(|| patience(run.stdin.as_ref()));
             let change = plan::Change {
@@ -414,6 +415,7 @@ impl<'a> Planner<'a> {
             return;
         };
         let id = format!("{}fence/cut-the-power", cast.prefix);
+        self.out.stage_decisions = Default::default();
         let frame = FenceStepTemplate {
             id: &id,
             on: &StepLocation::Here,
@@ -430,11 +432,13 @@ impl<'a> Planner<'a> {
             return;
         }
         let (title, gate) = (format!("Cut the power of {node}"), plan::Gate::Type(node.clone()));
-        out.push(plan::Stage {
+        let mut stage = plan::Stage {
             about: format!("Whatever still runs on {node} ends at once, and what it has not written is lost."),
             of: Some(node),
             ..plan::Stage::new(id, title, gate, steps)
-        });
+        };
+        stage.decisions = self.close_stage_decisions(None, &stage, cast);
+        out.push(stage);
     }
 
     /// Compiles the playbook's own `fence`.

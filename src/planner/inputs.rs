@@ -191,10 +191,7 @@ impl Planner<'_> {
                 if let Some(default) = default
                     && !node.vars.iter().any(|(k, _)| k == var)
                 {
-                    let filled = default
-                        .replace("{node.address}", node.address.as_deref().unwrap_or(""))
-                        .replace("{node}", &node.name);
-                    node.vars.push((var.clone(), filled.into()));
+                    node.vars.push((var.clone(), node_default(default, node)));
                 }
             }
         }
@@ -212,6 +209,18 @@ impl Planner<'_> {
             .filter(|(n, _)| !self.world.absent.contains_key(&n.value))
             .filter_map(|(n, _)| Some((n.value.clone(), value(self.world.names.get(&n.value)?)?)))
             .collect()
+    }
+
+    /// Whether an input has the value that a shipped playbook gives it by default.
+    pub(super) fn has_shipped_default(&self, name: &str, input: &Input) -> bool {
+        let by_other = input.default_for.as_ref().and_then(|(other, table)| {
+            let Some(Binding::Value(chosen)) = self.world.names.get(&other.value) else { return None };
+            table.iter().find(|(key, _)| self.is(&other.value, &key.value, &chosen.to_display())).map(|(_, v)| v)
+        });
+        by_other.or(input.default.as_ref()).filter(|d| self.pb.shipped_at(&d.span).is_some()).is_some_and(|default| {
+            let default = canonical(input, binding_from_value(&default.value)).unwrap_or_else(|(bound, ..)| bound);
+            self.world.names.get(name) == Some(&default)
+        })
     }
 
     pub(super) fn secrets(&self) -> Vec<plan::SecretSpec> {
@@ -257,6 +266,11 @@ pub fn site_node(site: &Site, name: &str, node: &site::Node, here: Option<&str>)
         group: None,
         vars: Vec::new(),
     }
+}
+
+/// Returns the default of a node variable for this node.
+pub(super) fn node_default(default: &str, node: &plan::Node) -> Value {
+    default.replace("{node.address}", node.address.as_deref().unwrap_or("")).replace("{node}", &node.name).into()
 }
 
 /// Converts Windows line ends, as in `--set names="$(cat names.txt)"`.

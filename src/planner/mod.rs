@@ -9,6 +9,7 @@ mod actions;
 mod captures;
 mod compile;
 mod copy;
+mod decisions;
 mod digests;
 mod failover;
 mod fence;
@@ -24,6 +25,7 @@ pub mod scripts;
 mod stages;
 mod steps;
 
+use decisions::Decisions;
 pub use digests::holds;
 use digests::{plan_digest, stage_digest};
 pub use failover::{FailoverRequest, known_source, known_target};
@@ -72,7 +74,7 @@ pub fn make_plan(
     files: FileIndexes,
     problems: &mut Problems,
 ) -> Option<Plan> {
-    let mut plan = plan_once(pb, site, req, files, problems)?;
+    let (mut plan, mut decided) = plan_once(pb, site, req, files, problems)?;
     if let (Some(roles), Some(of)) = (&req.roles, &mut plan.failover)
         && !roles.unplanned
         && of.from.is_some()
@@ -81,7 +83,11 @@ pub fn make_plan(
         let roles = FailoverRequest { from: of.from.clone(), to: plan.target.clone(), unplanned: true };
         let lost = PlanRequest { roles: Some(roles), ..req.clone() };
         let mut quiet = Problems::default();
-        of.instead = plan_once(pb, site, &lost, files, &mut quiet).map(Box::new);
+        if let Some((instead, more)) = plan_once(pb, site, &lost, files, &mut quiet) {
+            of.instead = Some(Box::new(instead));
+            decided.extend(more);
+            plan.decisions = decided.digest();
+        }
         plan.digest = plan_digest(&plan);
     }
     Some(plan)
@@ -93,7 +99,7 @@ fn plan_once(
     req: &PlanRequest,
     files: FileIndexes,
     problems: &mut Problems,
-) -> Option<Plan> {
+) -> Option<(Plan, Decisions)> {
     let before = problems.list.len();
     let mut r = Planner {
         pb,
@@ -112,7 +118,7 @@ fn plan_once(
     let mut seen = HashSet::new();
     let met = r.problems.list.split_off(before);
     r.problems.list.extend(met.into_iter().filter(|p| seen.insert(p.clone())));
-    if r.problems.list.len() > before { None } else { plan }
+    if r.problems.list.len() > before { None } else { plan.map(|plan| (plan, r.out.plan_decisions)) }
 }
 
 /// Parts of the plan that are collected while its steps are compiled.
@@ -135,6 +141,9 @@ struct PlanExtras {
     dones: Vec<(String, std::ops::Range<usize>)>,
     /// How many steps were made; see [`Planner::room`].
     steps: usize,
+    /// What the operator decided about the current stage, and about all stages before it.
+    stage_decisions: Decisions,
+    plan_decisions: Decisions,
 }
 
 struct Planner<'a> {
@@ -353,11 +362,13 @@ impl Planner<'_> {
             addresses: std::mem::take(&mut self.out.addresses),
             rto,
             digest: String::new(),
+            decisions: String::new(),
         };
         plan.functions = self.functions_used(&plan);
         let digests: Vec<String> = plan.stages.iter().map(|s| stage_digest(&plan, s)).collect();
         plan.stages.iter_mut().zip(digests).for_each(|(stage, digest)| stage.digest = digest);
         plan.digest = plan_digest(&plan);
+        plan.decisions = self.close_plan_decisions(&plan);
         self.collect_results();
         Some(plan)
     }

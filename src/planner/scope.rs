@@ -98,6 +98,14 @@ impl PlanContext {
         self.role_questions.borrow_mut().insert(question.clone());
         question
     }
+    /// Resolves names without noting that a step uses them.
+    pub fn unnoticed<T>(&self, resolve: impl FnOnce() -> T) -> T {
+        let (missed, questions) = (self.missed.take(), self.role_questions.take());
+        let resolved = resolve();
+        self.missed.replace(missed);
+        self.role_questions.replace(questions);
+        resolved
+    }
     /// Returns the inputs that lacked a value since the last call.
     pub fn take_missed(&self) -> BTreeSet<String> {
         self.missed.take()

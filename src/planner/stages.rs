@@ -80,6 +80,7 @@ impl Planner<'_> {
         let id = format!("{}{proc}/{}", cast.prefix, stage.ident().unwrap_or_default());
         let title = stage.stage.as_ref().map(|t| t.value.clone()).unwrap_or_default();
         let mut steps = Vec::new();
+        self.out.stage_decisions = Default::default();
         for step in &stage.steps {
             if self.conditions_hold(&step.if_, &step.if_not) {
                 let before = self.problems.list.len();
@@ -94,7 +95,9 @@ impl Planner<'_> {
                 self.out.dones.push((id.clone(), def.span.clone()));
             }
             let look = compile::look(&def, &Scope::new(&self.world, on.clone(), cast), self.pb);
-            Some((self.accept(look, &def.span)?, steps::location(&on)))
+            let look = self.accept(look, &def.span)?;
+            self.note_condition(word, &def, &look, &on, cast);
+            Some((look, steps::location(&on)))
         };
         let (when, done) = (compiled("when"), compiled("done"));
         let title = self.stage_title(&title, cast, &stage.span);
@@ -114,8 +117,10 @@ impl Planner<'_> {
                 Some("say `on` in the stage that `use`s it".into());
         }
         let when_on = when_on.or(done_on);
-        let digest = String::new();
-        Some(plan::Stage { id, title, about, owner, gate, when, when_on, done, of, steps, digest })
+        let mut made =
+            plan::Stage { about, owner, when, when_on, done, of, ..plan::Stage::new(id, title, gate, steps) };
+        made.decisions = self.close_stage_decisions(Some((proc, stage)), &made, cast);
+        Some(made)
     }
 
     /// Returns the stage's check `when` or `done`, or the one of the stage that uses it.

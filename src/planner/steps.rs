@@ -34,7 +34,7 @@ pub(super) fn location(on: &StepLocation) -> Location {
 }
 
 /// Returns the loop items of an instance as the plan stores them.
-fn shown_items(items: &[(String, Binding)]) -> Vec<(String, Value)> {
+pub(super) fn shown_items(items: &[(String, Binding)]) -> Vec<(String, Value)> {
     let value = |binding: &Binding| match binding {
         Binding::Value(value) => value.clone(),
         Binding::Node(name) => name.as_str().into(),
@@ -163,6 +163,7 @@ impl Planner<'_> {
             let list: Vec<String> = shown.iter().map(|(n, v)| format!("{n}={}", v.to_display())).collect();
             instance.push_str(&format!("[{}]", list.join(",")));
         }
+        self.note_step(&id, step, cast, ons, &items);
         // The names are moved out while scopes borrow them, so that problems can be added.
         if let crate::playbook::StepKind::Run(action) = &step.what
             && let Action::Fence(fence) = &action.value

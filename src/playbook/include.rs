@@ -70,19 +70,21 @@ pub(super) struct JoinedFiles<'p, 'f> {
     incomplete: bool,
     /// Where `inactive` is left out.
     without_inactive: Option<Range<usize>>,
+    left_out: Vec<String>,
 }
 
-/// Joins a playbook with the files that it includes. Returns its tables, and whether the included files have no mistake.
+/// Joins a playbook with the files that it includes. Returns its tables, whether the included files have no mistake, and the names
+/// that are left out.
 pub(super) fn join(
     name: &str,
     mut own: RawPlaybook,
     r: &mut Reader,
     find: &mut FindIncluded<'_>,
     problems: &mut Problems,
-) -> (RawPlaybook, bool) {
+) -> (RawPlaybook, bool, Vec<String>) {
     own_procedure(&mut own);
     if !own.include.given() {
-        return (own, true);
+        return (own, true, Vec::new());
     }
     let places = std::iter::once(0..r.text.len() + 1).collect();
     let file = PlaybookFile { name: name.into(), identity: identity(name), places, complete: false };
@@ -98,6 +100,7 @@ pub(super) fn join(
         sound: true,
         incomplete: false,
         without_inactive: None,
+        left_out: Vec::new(),
     };
     files.add_with_included(own, r, 0);
     r.text = files.text;
@@ -109,7 +112,7 @@ pub(super) fn join(
         let hint = "define `inactive` in this file; without it, two nodes could be active at the same time";
         r.error_with_hint(&at, "`inactive` is left out and not replaced", hint);
     }
-    (files.joined, files.sound)
+    (files.joined, files.sound, files.left_out)
 }
 
 /// An older playbook may have a procedure called `include`.
@@ -177,6 +180,7 @@ impl JoinedFiles<'_, '_> {
         let places = self.files[file].places.clone();
         for name in &included.without {
             self.leave_out(name, &places, &self.files[file].name.clone(), r);
+            self.left_out.push(name.value.clone());
         }
         self.files[by].places.extend(places);
     }

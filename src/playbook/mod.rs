@@ -34,7 +34,7 @@ use crate::catalog::{Action, Check};
 use crate::problem::{Exit, Fatal, Problem, Problems};
 use std::collections::HashSet;
 use std::ops::{Deref, Range};
-pub use written::LARGEST;
+pub use written::{LARGEST, replace_values};
 
 /// The format this hawiz reads.
 pub const FORMAT: i64 = 1;
@@ -74,6 +74,20 @@ pub struct Playbook {
     pub source: String,
     /// `false` if the file has mistakes. Then the playbook serves only to find more of them ([`Problems::only_told`]).
     pub whole: bool,
+    /// The files that come from the program itself. All others are the site's own.
+    pub shipped: Vec<ShippedFile>,
+    /// The names in `without` of all includes.
+    pub left_out: Vec<String>,
+}
+
+/// A shipped playbook that is used or included by its name.
+#[derive(Clone, Debug)]
+pub struct ShippedFile {
+    pub name: String,
+    pub places: Range<usize>,
+    /// The parts that do something else than in an earlier release, and how often that has happened: `PROC/STAGE`,
+    /// `functions.NAME`, or `*` for all.
+    pub revisions: Vec<(String, u32)>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -302,12 +316,12 @@ impl Playbook {
     ) -> Option<(Playbook, usize)> {
         let (mut r, raw) = include::read_tables(name, text.as_ref(), 0, problems)?;
         let file = r.file;
-        let (raw, is_included_sound) = include::join(name, raw, &mut r, find, problems);
+        let (raw, is_included_sound, left_out) = include::join(name, raw, &mut r, find, problems);
         let playbook = parse::playbook(raw, &mut r);
         let warnings = std::mem::take(&mut r.warnings);
         let source = r.text.clone();
         let sound = r.finish(problems) && is_included_sound;
-        let whole = Playbook { warnings, source, whole: sound, ..playbook };
+        let whole = Playbook { warnings, source, whole: sound, left_out, ..playbook };
         (sound || problems.only_told).then_some((whole, file))
     }
     /// Returns the place in the file of a part of a script. `span`: the place of its key, which is returned if the script is
@@ -325,6 +339,10 @@ impl Playbook {
             Some(at) => span.start + at + part.start..span.start + at + part.end,
             None => span.clone(),
         }
+    }
+    /// The shipped playbook that a place belongs to; `None`: the site wrote it.
+    pub fn shipped_at(&self, span: &Range<usize>) -> Option<&ShippedFile> {
+        self.shipped.iter().find(|file| file.places.contains(&span.start))
     }
     /// Returns the stages of a procedure.
     pub fn procedure(&self, name: &str) -> Option<&[Stage]> {

@@ -79,6 +79,8 @@ pub(crate) fn playbook(mut raw: RawPlaybook, r: &mut Reader) -> Playbook {
         warnings: Vec::new(),
         source: String::new(),
         whole: false,
+        shipped: Vec::new(),
+        left_out: Vec::new(),
     };
     references::check_references(&playbook, r);
     playbook

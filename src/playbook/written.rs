@@ -26,6 +26,36 @@ impl Written {
     }
 }
 
+/// Replaces texts in quotes, and keeps all other bytes of the file: its encoding, its line ends, its comments. `values`: their places
+/// in the decoded text, and the new ones in ASCII. Returns `None` if the file would not read as intended.
+pub fn replace_values(bytes: &[u8], values: &[(Range<usize>, &str)]) -> Option<Vec<u8>> {
+    fn starts<'a>(all: &'a [u8], part: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
+        (0..all.len()).filter(move |at| all[*at..].starts_with(part))
+    }
+    let mut values = values.to_vec();
+    // From the end, so that the other places stay.
+    values.sort_by_key(|(place, _)| std::cmp::Reverse(place.start));
+    let (mut bytes, mut text) = (bytes.to_vec(), Written::read(bytes).text);
+    let encodings: [fn(&str) -> Vec<u8>; 3] = [
+        |text| text.into(),
+        |text| text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        |text| text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+    ];
+    for (place, new) in values {
+        let (old, new) = (text.get(place.clone())?.to_string(), format!("\"{new}\""));
+        // The same text may stand in a comment or under another key.
+        let earlier = starts(text.as_bytes(), old.as_bytes()).take_while(|at| *at < place.start).count();
+        text.replace_range(place, &new);
+        bytes = encodings.iter().find_map(|encode| {
+            let old = encode(&old);
+            let at = starts(&bytes, &old).nth(earlier)?;
+            let replaced = [&bytes[..at], &encode(&new), &bytes[at + old.len()..]].concat();
+            (Written::read(&replaced).text == text).then_some(replaced)
+        })?;
+    }
+    Some(bytes)
+}
+
 /// Returns the text, and the places of the characters that were not UTF-8. They are read as Windows-1252, the default of editors on
 /// Windows.
 fn decoded(bytes: &[u8]) -> (String, Vec<usize>) {

@@ -1,19 +1,18 @@
 //! Answers that were prepared before the run: an answers file and `--yes`.
 //!
 //! Invariant: a run without a terminal starts only if every question has a valid answer ([`missing_answers`]). `--yes` answers
-//! plain gates only. The answer to a gate is refused if the gate's commands have changed since.
+//! plain gates only. The answer to a gate is refused if the file has a digest for it that is not the stage's.
 
 use super::{Answer, AnswerRecord, Choice, Prompter, Question};
+use crate::digest::{self, Part};
 use crate::escape::{escape_line, toml};
-use crate::plan::{Gate, Plan, Step, StepKind};
+use crate::plan::{Gate, Plan, Stage, Step, StepKind};
 use crate::playbook::Located;
 use crate::question::ROLLBACK_GATE;
 use crate::records::event::AnsweredBy;
 use crate::site::AnswersFile;
 use std::collections::BTreeSet;
 use std::time::Duration;
-
-const CHANGED: &str = "its commands have changed since the answers were written";
 
 /// Answers from a file and flags. The operator, if there is one, is asked for the rest.
 pub struct PreparedAnswers<'a> {
@@ -31,14 +30,47 @@ fn entry(entries: &[(Located<String>, Located<String>)], id: impl Fn(&str) -> bo
     entries.iter().find(|(key, text)| id(&key.value) && !text.value.trim().is_empty()).map(|(_, text)| text.as_str())
 }
 
-/// The answer to a gate. `digest` is that of the gate's present commands.
-fn gate_answer(answers: &AnswersFile, yes: bool, id: &str, gate: &Gate, digest: &str) -> Option<PreparedAnswer> {
+/// The digest that the file has for a gate.
+pub fn recorded_digest<'a>(answers: &'a AnswersFile, id: &str) -> Option<&'a Located<String>> {
+    answers.digests.iter().find(|(key, _)| key.value == id).map(|(_, digest)| digest)
+}
+
+/// Why the file's digest is not that of the stage. `None` if it is, or if the file has none.
+fn change_since(answers: &AnswersFile, stage: &Stage) -> Option<String> {
+    let recorded = recorded_digest(answers, &stage.id).filter(|recorded| !stage.has_digest(recorded))?;
+    Some(have_changed(match digest::changed_parts(recorded, stage.answers_digest())[..] {
+        [Part::Nodes] | [Part::Nodes, Part::Values] => "nodes",
+        [Part::Values] => "values",
+        _ => "commands",
+    }))
+}
+
+fn have_changed(what: &str) -> String {
+    format!("its {what} have changed since the answers were written")
+}
+
+/// Notes which digests of the file are valid for this plan, and for the one that may replace it during the run.
+pub fn for_plan(mut answers: AnswersFile, plan: &Plan) -> AnswersFile {
+    let stages = plan.stages.iter().chain(&plan.in_force(true).stages);
+    let valid = stages.filter(|stage| change_since(&answers, stage).is_none());
+    answers.valid = valid.map(|stage| (stage.id.clone(), stage.digest.clone())).collect();
+    answers
+}
+
+/// The answer to a gate. `change`: why the file's digest is not the gate's.
+fn gate_answer(
+    answers: &AnswersFile,
+    yes: bool,
+    id: &str,
+    gate: &Gate,
+    change: Option<String>,
+) -> Option<PreparedAnswer> {
     let text = entry(&answers.gates, |key| key == id);
     if text.is_none() && (!yes || matches!(gate, Gate::Type(_))) {
         return None;
     }
-    if answers.digests.iter().any(|(key, recorded)| key.value == id && recorded.value != digest) {
-        return Some(Err(CHANGED.into()));
+    if let Some(why) = change {
+        return Some(Err(why));
     }
     let Some(text) = text else { return Some(Ok((Answer::Yes, AnsweredBy::YesFlag))) };
     let is = |word: &str| text.trim().eq_ignore_ascii_case(word);
@@ -67,7 +99,10 @@ impl PreparedAnswers<'_> {
     fn lookup(&self, question: &Question) -> Option<(Answer, AnsweredBy)> {
         let (id, answer) = match question {
             Question::Gate { stage, gate, digest, .. } => {
-                (stage.as_str(), gate_answer(&self.answers, self.yes, stage, gate, digest)?)
+                let is_valid = recorded_digest(&self.answers, stage).is_none_or(|recorded| recorded.value == *digest)
+                    || self.answers.valid.iter().any(|(id, commands)| id == stage && commands == digest);
+                let change = (!is_valid).then(|| have_changed("commands"));
+                (stage.as_str(), gate_answer(&self.answers, self.yes, stage, gate, change)?)
             }
             // `done` in the file refers to the step, not to its undo.
             Question::Manual { undo: true, .. } => return None,
@@ -76,7 +111,7 @@ impl PreparedAnswers<'_> {
             }
             Question::Terminal { step, .. } => (step.as_str(), manual_answer(&self.answers, step, false)?),
             Question::Undo { gate, .. } => {
-                (ROLLBACK_GATE, gate_answer(&self.answers, self.yes, ROLLBACK_GATE, gate, "")?)
+                (ROLLBACK_GATE, gate_answer(&self.answers, self.yes, ROLLBACK_GATE, gate, None)?)
             }
             _ => return None,
         };
@@ -157,7 +192,8 @@ pub fn missing_answers(plan: &Plan, answers: &AnswersFile, yes: bool, idle: &BTr
             Gate::Ask | Gate::Open => String::new(),
         };
         if stage.gate != Gate::Open {
-            require("gate", &stage.id, gate_answer(answers, yes, &stage.id, &stage.gate, &stage.digest), note);
+            let answer = gate_answer(answers, yes, &stage.id, &stage.gate, change_since(answers, stage));
+            require("gate", &stage.id, answer, note);
         }
         for step in remaining.into_iter().filter(|s| is_by_hand(s)) {
             require(
@@ -171,14 +207,17 @@ pub fn missing_answers(plan: &Plan, answers: &AnswersFile, yes: bool, idle: &BTr
     out
 }
 
-/// Lists the answered gates whose commands have changed since.
-pub fn outdated(plan: &Plan, answers: &AnswersFile) -> Vec<String> {
-    let answered =
-        plan.stages.iter().filter(|s| s.gate != Gate::Open && entry(&answers.gates, |id| id == s.id).is_some());
-    let changed =
-        |s: &&crate::plan::Stage| answers.digests.iter().any(|(id, d)| id.value == s.id && d.value != s.digest);
-    let line = |s: &crate::plan::Stage| format!("gate   {}  ({CHANGED})", s.id);
-    answered.filter(changed).map(line).collect()
+/// Lists the gates that have changed since their digests were written. `answered`: only those with an answer in the file.
+pub fn outdated(plan: &Plan, answers: &AnswersFile, answered: bool) -> Vec<String> {
+    let counts = |s: &&Stage| s.gate != Gate::Open && (!answered || entry(&answers.gates, |id| id == s.id).is_some());
+    let line = |s: &Stage| Some(format!("gate   {}  ({})", s.id, change_since(answers, s)?));
+    plan.stages.iter().filter(counts).filter_map(line).collect()
+}
+
+/// Whether the file names gates, but no stage of this plan.
+pub fn is_for_another_plan(plan: &Plan, answers: &AnswersFile) -> bool {
+    let mut ids = answers.digests.iter().chain(&answers.gates).filter(|(id, _)| id.value != ROLLBACK_GATE).peekable();
+    ids.peek().is_some() && !ids.any(|(id, _)| plan.stages.iter().any(|stage| stage.id == id.value))
 }
 
 /// Whether the prepared answers permit a rollback.
@@ -188,12 +227,12 @@ pub fn accepts_rollback(gate: &Gate, answers: &AnswersFile, yes: bool) -> bool {
     scripted.ask(&question).answer == Answer::Yes
 }
 
-/// An answers file to be filled in, with the digest of each gate's commands.
+/// An answers file to be filled in, with the digest of each gate.
 pub fn template(plan: &Plan) -> String {
     let mut out = format!(
         "# answers for: hawiz {}\nplan = {}\n\n[inputs]\n",
         escape_line(plan.procedure.as_str()),
-        toml(&plan.digest)
+        toml(plan.answers_digest())
     );
     let mut digests = String::from("\n[digests]\n");
     let mut gates = String::from("\n[gates]\n");
@@ -208,7 +247,7 @@ pub fn template(plan: &Plan) -> String {
             }
         }
         if stage.gate != Gate::Open {
-            digests.push_str(&format!("{} = {}\n", toml(&stage.id), toml(&stage.digest)));
+            digests.push_str(&format!("{} = {}\n", toml(&stage.id), toml(stage.answers_digest())));
         }
         for step in stage.steps.iter().filter(|s| is_by_hand(s)) {
             let answer = if step.capture.is_empty() { "done" } else { "the value that you see" };

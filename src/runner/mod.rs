@@ -24,7 +24,7 @@ use crate::node_client::NodeClient;
 use crate::plan::{OnFailure, Plan, Step, StepKind};
 use crate::problem::{Exit, Fatal, did_you_mean};
 use crate::prompt::Prompter;
-use crate::prompt::answers::PreparedAnswers;
+use crate::prompt::answers::{PreparedAnswers, for_plan};
 use crate::prompt::terminal::Terminal;
 use crate::records::actor::Actor;
 use crate::records::event::{Event, Record};
@@ -201,7 +201,8 @@ impl ActiveRun {
         let signals: &Signals = &prepared.signals;
         let plan = Rc::clone(&prepared.plan);
         let person = prepared.operator.as_mut().map(|operator| operator as &mut dyn Prompter);
-        let mut prompter = PreparedAnswers { answers: self.answers, yes: prepared.answer.yes, person };
+        let answers = for_plan(self.answers, &plan);
+        let mut prompter = PreparedAnswers { answers, yes: prepared.answer.yes, person };
         let engine = Engine::new(EngineParts {
             plan: &plan,
             state: self.state,

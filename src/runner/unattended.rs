@@ -14,15 +14,18 @@ use crate::prompt::answers;
 use crate::records::event::Outcome;
 use crate::records::run_state::RunState;
 use crate::site::AnswersFile;
+use crate::suggestion::Hint;
 use crate::ui::OutputFormat;
 use std::collections::BTreeSet;
 
-/// Refuses a run with a question that has no answer. `state`: what a resumed run did before.
+/// Refuses a run with a question that has no answer. `state`: what a resumed run did before. `renewal`: how to renew the
+/// digests of the file. A resumed run has no such hint, because it keeps its plan whatever the files say today.
 pub(crate) fn require_answers(
     common: &GlobalArgs,
     plan: &Plan,
     state: &RunState,
     (answers, yes): (&AnswersFile, bool),
+    renewal: Option<Hint>,
     folders: Folders,
 ) -> Result<(), Fatal> {
     let remaining = remaining_plan(plan, state);
@@ -41,8 +44,13 @@ pub(crate) fn require_answers(
         print(&format!("{}\n", answers::template(&remaining).trim_end()));
     }
     let text = format!("there is no terminal, and these have no answer; nothing was run:\n  {}", missing.join("\n  "));
-    Err(Fatal::new(Exit::NotReady, text)
-        .hint("`--yes` answers plain gates; an answers file to fill in (--answers FILE) is on stdout"))
+    let is_outdated = answers::outdated(&remaining, answers, false).iter().any(|line| missing.contains(line));
+    let hint = match (is_outdated, renewal) {
+        (true, Some(renewal)) => renewal,
+        (true, None) => "the run keeps the plan with which it began; a file with its digests is on stdout".into(),
+        (false, _) => "`--yes` answers plain gates; an answers file to fill in (--answers FILE) is on stdout".into(),
+    };
+    Err(Fatal::new(Exit::NotReady, text).hint(hint))
 }
 
 /// The part of a plan that can still ask something. It follows the rules by which the engine resumes a run.

@@ -119,6 +119,8 @@ pub struct AnswersFile {
     pub gates: OrderedTable<Located<String>>,
     pub manual: OrderedTable<Located<String>>,
     pub plan: Option<Located<String>>,
+    /// Not in the file: the stages whose entry in `digests` is valid, by id and digest of their commands. A question names only these.
+    pub valid: Vec<(String, String)>,
 }
 
 /// Agents without `status`. They cannot prove that a node is off.

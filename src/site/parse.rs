@@ -349,6 +349,7 @@ impl AnswersFile {
                 gates: raw.gates.take().unwrap_or_default().0,
                 manual: raw.manual.take().unwrap_or_default().0,
                 plan: raw.plan.take(),
+                valid: Vec::new(),
             };
             // A rollback is not a stage, but has a gate.
             let gates = answers.gates.iter().filter(|(id, _)| id.value != ROLLBACK_GATE);

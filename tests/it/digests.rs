@@ -1,7 +1,7 @@
-//! The digests in answers files do not change by accident.
+//! The digests of commands do not change by accident. Stored plans have them, and so do the answers files of older versions.
 //!
 //! `tests/golden/digests.txt` has those of the demo and of the released playbooks. A digest may change only if a command was corrected.
-//! Then list the gate in `CHANGELOG.md` and write the file anew with `HAWIZ_BLESS=1`.
+//! Then write the file anew with `HAWIZ_BLESS=1`.
 
 use crate::support::{TestCluster, bless};
 use std::path::Path;

@@ -17,6 +17,7 @@ mod catalog_run; // these texts, run
 mod chain; // changes without checks between them, and steps that they imply
 mod copy; // a file of another node
 mod crash; // SIGKILL at any time, then `resume`
+mod decisions; // what the digests in answers files cover
 mod demo; // the built-in demo and its tour
 mod digests;
 mod dry_run; // what is shown is what runs
@@ -45,6 +46,7 @@ mod prompt_pty; // keys at a prompt
 mod readme; // README and docs are true
 mod real_tools; // the catalogue with the real arping, BIND, HAProxy and PgBouncer
 mod released_answers; // answers files of the last release
+mod renew; // `plan --renew`
 mod replicated; // an active node and its standbys
 mod report; // `hawiz report`
 mod run_as; // scripts of another user
@@ -53,6 +55,7 @@ mod saved; // files as editors save them
 mod scripts; // the scanner of shell texts
 mod secrets; // secrets stay secret
 mod session; // the shell on a node
+mod shipped_revisions; // a change of a shipped playbook needs a decision
 mod system_record; // who is active since when
 mod takeover; // a second control host continues a run
 mod translation; // other languages

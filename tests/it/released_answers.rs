@@ -3,7 +3,11 @@
 //! `tests/golden/answers-6ea3ec7` has the example site file of each playbook and an answers file for each procedure, with the digests
 //! that this release computed. They are never written anew. `renew.txt` lists the answers that hawiz refuses today because the commands
 //! of their gate were corrected; `HAWIZ_BLESS=1` writes that list.
+//!
+//! `renewed.txt` has the digests that these files get today. A line that changes there breaks the runbooks of users. That is right only
+//! if a stage does something else than before; then name it in `CHANGELOG.md`.
 
+use crate::renew::run_suggested;
 use crate::support::{TestCluster, bless};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -76,4 +80,44 @@ fn they_answer_every_question_and_only_the_listed_digests_differ() {
     let recorded = std::fs::read_to_string(&path).expect("the list is recorded");
     let new: Vec<&str> = renew.lines().filter(|line| !recorded.lines().any(|known| known == *line)).collect();
     assert!(recorded == renew, "the list differs; newly refused answers:\n{}", new.join("\n"));
+}
+
+#[test]
+fn the_suggested_command_renews_each_file_to_the_recorded_digests() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/answers-6ea3ec7");
+    let refused = std::fs::read_to_string(root.join("renew.txt")).expect("the list is recorded");
+    let folders = sorted(&root).into_iter().filter(|path| path.is_dir());
+    let (cluster, mut digests) = (TestCluster::new(""), String::new());
+    for file in folders.flat_map(|folder| sorted(&folder)).filter(|file| !file.ends_with("hawiz.toml")) {
+        let name = file.strip_prefix(&root).expect("it is below").display().to_string();
+        let old = std::fs::read_to_string(&file).expect("it is readable");
+        cluster.write_file("answers.toml", &old);
+        let site = file.with_file_name("hawiz.toml").display().to_string();
+        let command =
+            old.lines().next().and_then(|line| line.strip_prefix("# answers for: hawiz ")).expect("a command");
+        let mut plan = vec!["--site", &site, "plan", "--answers", "answers.toml"];
+        plan.extend(command.split(' '));
+        let before = cluster.hawiz(&plan);
+        if !bless() {
+            let is_listed = refused.lines().any(|line| line.starts_with(&format!("{name} ")));
+            assert_eq!(before.code != Some(0), is_listed, "{name}: {}", before.err);
+        }
+        match before.code {
+            Some(0) => cluster.hawiz(&[&plan[..], &["--renew"]].concat()),
+            _ => run_suggested(&cluster, &before),
+        }
+        .exits_with(0);
+        cluster.hawiz(&plan).exits_with(0);
+        let new = std::fs::read_to_string(cluster.dir.join("answers.toml")).expect("it is still there");
+        assert_eq!(old.lines().count(), new.lines().count(), "{name}");
+        let changed = new.lines().zip(old.lines()).filter(|(new, old)| new != old);
+        digests.extend(changed.map(|(line, _)| format!("{name} {line}\n")));
+    }
+    let path = root.join("renewed.txt");
+    if bless() {
+        std::fs::write(&path, &digests).expect("the expectation can be written");
+    }
+    let recorded = std::fs::read_to_string(&path).expect("the digests are recorded");
+    let changed: Vec<&str> = digests.lines().filter(|line| !recorded.contains(line)).collect();
+    assert!(recorded == digests, "answers files of users would be refused; new digests:\n{}", changed.join("\n"));
 }

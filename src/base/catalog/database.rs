@@ -12,10 +12,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe};
 use crate::shell::Value;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// A PostgreSQL server.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Server {
     /// Host name, address, or directory of the socket.
@@ -23,7 +23,7 @@ pub struct Server {
 }
 
 /// Addresses on which a PostgreSQL server listens.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Listen {
     /// The server's postgresql.conf, which must exist. Refused if an included file, ALTER SYSTEM or the server's command line

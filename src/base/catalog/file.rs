@@ -14,10 +14,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::Value;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// A line of a text file.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
     /// The file. Links are followed.
@@ -28,7 +28,7 @@ pub struct Line {
 
 /// A line to add to a text file. Without `at` it is added at the end. In an `sshd_config` it is added before a `Match` block
 /// or a line with the same keyword, in a `pg_hba.conf` before a record that covers it, because these would override it.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewLine {
     /// The file. Links are followed.
@@ -41,7 +41,7 @@ pub struct NewLine {
 }
 
 /// An entry of /etc/hosts.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HostsEntry {
     /// The address.
@@ -51,7 +51,7 @@ pub struct HostsEntry {
 }
 
 /// Many entries of /etc/hosts, such as those of another node.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HostsEntries {
     /// `ADDRESS,NAME,NAME;ADDRESS,NAME`, without blanks, so that a check on another node can capture it. A name that occurs
@@ -60,7 +60,7 @@ pub struct HostsEntries {
 }
 
 /// A name server in /etc/resolv.conf.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nameserver {
     /// Its address. It is added before the others. Resolvers use the first three.

@@ -28,10 +28,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::Value;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// The ownership record.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Record {
     /// The file, on storage that all nodes of the system share. Its directory is created.
@@ -41,7 +41,7 @@ pub struct Record {
 }
 
 /// A boot guard.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Guard {
     /// The system's name. `xcat` makes the unit `hawiz-guard-xcat`.

@@ -18,10 +18,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::Value;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// A server of a backend.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Server {
     /// The stats socket, such as `/run/haproxy/admin.sock`. Changes need `level admin`.
@@ -33,7 +33,7 @@ pub struct Server {
 }
 
 /// A server of a backend that is put into service or taken out.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Kept {
     /// The stats socket with `level admin`, such as `/run/haproxy/admin.sock`.
@@ -48,7 +48,7 @@ pub struct Kept {
 }
 
 /// A configuration of HAProxy.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Loaded {
     /// The stats socket, such as `/run/haproxy/admin.sock`.
@@ -60,7 +60,7 @@ pub struct Loaded {
 }
 
 /// A configuration to load.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Load {
     /// The stats socket, such as `/run/haproxy/admin.sock`.
@@ -79,7 +79,7 @@ pub struct Load {
 }
 
 /// Backends, and the directory that stores which of their servers are out of service.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Backends {
     /// The stats socket, such as `/run/haproxy/admin.sock`.
@@ -91,7 +91,7 @@ pub struct Backends {
 }
 
 /// A server whose connections are to end.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Wait {
     /// The stats socket with `level admin`, such as `/run/haproxy/admin.sock`.

@@ -45,18 +45,18 @@ pub use storage::{Link, Mount, Mounted, Resolves, Umount, Writable};
 
 use crate::shell::{Value, Word};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Exit code of a catalogue change that would fail again, such as the start of a unit that does not exist.
 pub const NO_RETRY: i32 = 125;
 
 /// A parameter: text with `{names}`. Numbers and booleans need no quotes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Param(pub String);
 
 /// One or several parameters.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ParamList(pub Vec<Param>);
 
 /// Replaces `{names}` in parameters. Implemented by the planner's scope.
@@ -87,6 +87,11 @@ impl Default for Deadlines {
 /// Whether a change gives a node something that only one node may have. A step can override it with `exclusive`.
 pub fn is_exclusive_by_default(word: &str) -> bool {
     matches!(word, "ip-add" | "mount" | "resource" | "own")
+}
+
+/// Whether a parameter of an operation is shell text.
+pub fn is_script_param(word: &str, param: &str) -> bool {
+    word == "peer-guard" && matches!(param, "standby" | "ask")
 }
 
 /// The shell texts of a change.
@@ -122,7 +127,7 @@ pub enum RecipeUndo {
 }
 
 /// The node to fence.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FenceParams {
     /// The node whose power is cut.
@@ -133,7 +138,7 @@ pub struct FenceParams {
 macro_rules! catalogue {
     ($(#[$doc:meta])* $name:ident, $method:ident -> $out:ty { $($(#[$about:meta])* $word:literal $variant:ident($params:ty) => $make:expr,)+ }) => {
         $(#[$doc])*
-        #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
         pub enum $name {
             /// Your own script, in POSIX sh. It gets values as `$name`.
             #[serde(rename = "sh")]

@@ -10,11 +10,11 @@ use super::guard::{installed, take_name};
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// A boot guard that asks the other nodes.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PeerGuard {
     /// The system's name. The file `/run/hawiz-NAME` lets the next start pass.

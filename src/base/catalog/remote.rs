@@ -9,10 +9,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver};
 use crate::shell::Value;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// A TCP port.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Port {
     /// Host name or address, as seen from the node that runs the check.
@@ -22,7 +22,7 @@ pub struct Port {
 }
 
 /// A web address.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Http {
     /// The URL. Redirects are not followed.

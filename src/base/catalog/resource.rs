@@ -12,12 +12,12 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Deadlines, Param, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::{Value, Word};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A resource that is managed by an OCF resource agent.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Resource {
     /// The agent: `ocf:heartbeat:Filesystem`, `heartbeat:Filesystem`, or the path of the program.

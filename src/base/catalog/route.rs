@@ -7,10 +7,10 @@ use super::haproxy::Kept;
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe, RecipeUndo};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// The address of a name in the DNS.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DnsRecord {
     /// The fully qualified name.
@@ -26,7 +26,7 @@ pub struct DnsRecord {
 }
 
 /// A database of PgBouncer.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Pool {
     /// The configuration file of PgBouncer.
@@ -36,7 +36,7 @@ pub struct Pool {
 }
 
 /// Databases of PgBouncer, and their server.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PoolHost {
     /// The configuration file of PgBouncer.

@@ -15,10 +15,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::{Value, Word, WordPart};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// A service.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Unit {
     /// The unit, such as `postgresql` or `xcatd`. Units of other kinds need their suffix, such as `ha.target`.

@@ -10,10 +10,10 @@ use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::Value;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// A mount point.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Mounted {
     /// The mount point itself, not a directory below it.
@@ -25,7 +25,7 @@ pub struct Mounted {
 }
 
 /// A file system to mount.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Mount {
     /// The mount point, which must exist.
@@ -40,7 +40,7 @@ pub struct Mount {
 }
 
 /// A mount point to unmount.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Umount {
     /// The mount point.
@@ -48,7 +48,7 @@ pub struct Umount {
 }
 
 /// A path, and the place to which it must lead.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Resolves {
     /// The path that programs use.
@@ -58,7 +58,7 @@ pub struct Resolves {
 }
 
 /// A symbolic link to make.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
     /// The path that becomes a link. An existing file or directory is kept as `PATH.hawiz-bak`, or with the next free number.
@@ -68,7 +68,7 @@ pub struct Link {
 }
 
 /// A path that must be writable.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Writable {
     /// A file or directory that exists.

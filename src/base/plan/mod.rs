@@ -131,6 +131,9 @@ pub struct Plan {
     pub rto: Option<Duration>,
     /// Covers all fields above that a node receives.
     pub digest: String,
+    /// The digest of what the operator decided about the whole plan. Empty in plans of older versions.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub decisions: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -165,6 +168,16 @@ pub struct Proof {
 }
 
 impl Plan {
+    /// The digest that a new answers file gets.
+    pub fn answers_digest(&self) -> &str {
+        if self.decisions.is_empty() { &self.digest } else { &self.decisions }
+    }
+
+    /// Whether `plan` of an answers file means this plan.
+    pub fn has_digest(&self, digest: &str) -> bool {
+        digest == self.digest || digest == self.answers_digest()
+    }
+
     /// The name of the system record: the playbook's name. Returns `None` if several nodes may be
     /// active.
     pub fn system_name(&self) -> Option<String> {

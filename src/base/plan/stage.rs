@@ -27,8 +27,11 @@ pub struct Stage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
     pub steps: Vec<Step>,
-    /// Covers the commands of this stage. Answers files name it.
+    /// Covers the commands of this stage, to the byte. Older answers files name it.
     pub digest: String,
+    /// The digest of what the operator decides at the gate. Empty for an open gate, and in plans of older versions.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub decisions: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -55,7 +58,18 @@ impl Stage {
             of: None,
             steps,
             digest: String::new(),
+            decisions: String::new(),
         }
+    }
+
+    /// The digest that a new answers file gets.
+    pub fn answers_digest(&self) -> &str {
+        if self.decisions.is_empty() { &self.digest } else { &self.decisions }
+    }
+
+    /// Whether a digest of an answers file means this stage.
+    pub fn has_digest(&self, digest: &str) -> bool {
+        digest == self.digest || digest == self.answers_digest()
     }
 
     /// The looks before the gate, in order: is the stage to be done, and is it done already.

@@ -103,8 +103,9 @@ pub(super) const TERMS: &[(&str, &str)] = &[
     (
         "answers",
         "Without a terminal, every gate needs an answer before the first change: --yes for plain \
-         ones, --answers FILE for all. hawiz prints a file to fill in, with a digest of each gate's \
-         commands. An answer is refused if the commands have changed since.",
+         ones, --answers FILE for all. hawiz prints a file to fill in, with a digest of each gate. \
+         An answer is refused if the gate's nodes, values, steps or your own scripts have changed \
+         since. `hawiz plan PROCEDURE --answers FILE --renew` shows the change and renews the file.",
     ),
     (
         "unrecorded",

@@ -149,8 +149,7 @@ impl Edit for Step {
 
 pub fn stage(id: &str, gate: Gate, steps: Vec<Step>) -> Stage {
     let (id, title) = (format!("p/{id}"), id.to_string());
-    let (about, digest) = (String::new(), "5a".to_string());
-    Stage { id, title, about, owner: None, gate, when: None, when_on: None, done: None, of: None, steps, digest }
+    Stage { digest: "5a".into(), ..Stage::new(id, title, gate, steps) }
 }
 
 /// A plan of one asked stage about `a`.
@@ -203,6 +202,7 @@ pub fn plan(stages: Vec<Stage>) -> Plan {
         addresses: Vec::new(),
         rto: None,
         digest: "d1".into(),
+        decisions: String::new(),
     }
 }
 

@@ -17,7 +17,7 @@ pub mod text;
 
 pub use self::status::{PlanSummary, StepStatus, step_status, summarize};
 use self::text::TextWriter;
-pub use self::text::{remaining_text, stage_text};
+pub use self::text::{remaining_text, stage_commands, stage_text};
 use super::{Observations, Style};
 use crate::plan::Plan;
 use serde::Serialize;

@@ -24,6 +24,13 @@ pub fn stage_text(plan: &Plan, stage: &Stage, looks: &Observations, style: &Styl
     text.out.trim_start_matches('\n').to_string()
 }
 
+/// One stage as `plan` prints it.
+pub fn stage_commands(plan: &Plan, stage: &Stage, style: &Style) -> String {
+    let mut text = TextWriter::new(plan, None, style);
+    text.stage(plan.stages.iter().position(|s| s.id == stage.id).map_or(0, |i| i + 1), stage);
+    text.out.trim_start_matches('\n').to_string()
+}
+
 /// The stages from index `from` on, for a run that continues as a dry run.
 pub fn remaining_text(plan: &Plan, from: usize, looks: &Observations, style: &Style) -> String {
     let mut text = TextWriter::new(plan, Some(looks), style);

@@ -171,6 +171,7 @@ pub fn plan() -> Plan {
         of: None,
         steps,
         digest: "0c1d".into(),
+        decisions: String::new(),
     };
     Plan {
         format: 1,
@@ -214,6 +215,7 @@ pub fn plan() -> Plan {
         addresses: vec![Value::from("10.5.106.7")],
         rto: None,
         digest: "e3b0".into(),
+        decisions: String::new(),
     }
 }
 

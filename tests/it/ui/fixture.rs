@@ -88,6 +88,7 @@ pub fn stage(id: &str, title: &str, owner: Option<&str>, gate: Gate, steps: Vec<
         of: None,
         steps,
         digest: "5a5a".into(),
+        decisions: String::new(),
     }
 }
 
@@ -151,6 +152,7 @@ pub fn bare(stages: Vec<Stage>) -> Plan {
         addresses: vec![],
         rto: None,
         digest: "d1ge57d1ge57d1ge57".into(),
+        decisions: String::new(),
     }
 }
 

@@ -1,0 +1,112 @@
+//! `hawiz plan --renew`: shows what has changed since an answers file was written, and writes new digests into it.
+//!
+//! Invariant: only the values of `plan` and `[digests]` change. No answer is added.
+//! Invariant: the file is replaced as a whole or not at all.
+
+mod changes;
+
+use super::failover::requested_roles;
+use crate::cli::{FailoverArgs, GlobalArgs, InputArgs};
+use crate::console::{CommandResult, color_mode, print, verbosity};
+use crate::escape::escape_line;
+use crate::plan::{Gate, Plan, Procedure};
+use crate::playbook::replace_values;
+use crate::problem::{Exit, Fatal};
+use crate::prompt::answers::{is_for_another_plan, missing_answers, recorded_digest};
+use crate::site::AnswersFile;
+use crate::ui::Style;
+use crate::ui::layout::count;
+use crate::{digest, load};
+use std::collections::BTreeSet;
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::path::Path;
+
+/// `off`: the attested nodes that the plan leaves out.
+pub(super) fn run(
+    common: &GlobalArgs,
+    procedure: &str,
+    roles: &FailoverArgs,
+    inputs: &InputArgs,
+    off: Vec<String>,
+) -> CommandResult {
+    let path = inputs.answers.as_deref().expect("`--renew` requires `--answers`");
+    let refuse = |why: &str| Fatal::new(Exit::Usage, format!("{}: {why}; nothing was written", path.display()));
+    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
+        return Err(refuse("this is no regular file").hint("give the path of the answers file itself"));
+    }
+    let mut files = load::files(common, inputs)?;
+    files.off = off;
+    let plan = match Procedure::from(procedure) {
+        Procedure::Failover => files.make_plan(Procedure::Failover, None, Some(requested_roles(roles, inputs)?))?,
+        procedure => {
+            let target = load::target(&files, &procedure, inputs)?;
+            files.make_plan(procedure, target, None)?
+        }
+    };
+    let mut answers = files.answers;
+    if is_for_another_plan(&plan, &answers) {
+        let why = format!("it has no gate of `{}`", plan.procedure);
+        return Err(refuse(&why).hint("name the procedure for which the file was written"));
+    }
+    let gates = || plan.stages.iter().filter(|stage| stage.gate != Gate::Open);
+    let of_gates = gates().filter_map(|stage| Some((recorded_digest(&answers, &stage.id)?, stage.answers_digest())));
+    let all = of_gates.chain(answers.plan.iter().map(|old| (old, plan.answers_digest())));
+    let new: Vec<_> = all.filter(|(old, new)| old.value != *new).map(|(old, new)| (old.span.clone(), new)).collect();
+    let name = escape_line(&path.display().to_string()).into_owned();
+    if new.is_empty() {
+        print(&format!("{name}: no digest to renew\n"));
+    } else {
+        let text = load::read_trusted(path, "answers file")?;
+        if !plan.sources.iter().any(|source| source.what == "answers" && source.digest == digest::bytes(&text)) {
+            return Err(refuse("it was changed just now").hint("run the command again"));
+        }
+        let renewed = replace_values(&text, &new)
+            .ok_or_else(|| refuse("its digests cannot be replaced").hint("save it as UTF-8, with straight quotes"))?;
+        let style = Style::stdout(color_mode(common), verbosity(common));
+        print(&changes::describe(common, &plan, &answers, &style));
+        replace_file(path, &renewed).map_err(|e| {
+            refuse(&format!("cannot replace it: {e}")).hint("renew it as a user who may write the file and its folder")
+        })?;
+        print(&format!("{name}: {} renewed\n", count(new.len(), "digest was", "digests were")));
+    }
+    let other = answers.digests.iter().filter(|(id, _)| !gates().any(|stage| stage.id == id.value));
+    print_list("These are no gates of this plan, and keep their digests:", other.map(|(id, _)| id.value.clone()));
+    answers.digests.clear();
+    print_unanswered(&plan, &answers);
+    Ok(Exit::Ok)
+}
+
+/// A release may have added a question, or another word may have to be typed.
+fn print_unanswered(plan: &Plan, answers: &AnswersFile) {
+    let missing = missing_answers(plan, answers, false, &BTreeSet::new());
+    print_list("The file has no valid answer to these:", missing.into_iter());
+}
+
+fn print_list(heading: &str, lines: impl Iterator<Item = String>) {
+    let lines: String = lines.map(|line| format!("  {}\n", escape_line(&line))).collect();
+    if !lines.is_empty() {
+        print(&format!("\n{heading}\n{lines}"));
+    }
+}
+
+/// Replaces a file by one with the same owner and mode. A symbolic link stays.
+fn replace_file(path: &Path, text: &[u8]) -> io::Result<()> {
+    let path = path.canonicalize()?;
+    // Renaming would also replace a file that is protected against writing.
+    let old = OpenOptions::new().write(true).open(&path)?.metadata()?;
+    let temporary = path.with_file_name(format!(".hawiz-renew-{}", std::process::id()));
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
+    let written = (|| {
+        file.write_all(text)?;
+        fchown(&file, Some(old.uid()), Some(old.gid()))?;
+        file.set_permissions(old.permissions())?;
+        file.sync_all()?;
+        fs::rename(&temporary, &path)
+    })();
+    if written.is_err() {
+        fs::remove_file(&temporary).ok();
+    }
+    written
+}

@@ -1,0 +1,98 @@
+//! Whoever changes a shipped playbook decides whether it now does something else.
+//!
+//! The digests in answers files do not cover its shell text. `tests/golden/shipped.txt` has a digest of the text of each part, and the
+//! part's number in `playbooks/revisions.txt`.
+
+use crate::support::bless;
+use hawiz::playbook::Playbook;
+use hawiz::problem::Problems;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// Digest and revision, by playbook and part.
+type Parts = BTreeMap<String, (String, u32)>;
+
+/// Removes the titles and explanations from a stage, its steps, or an input.
+fn without_wording(value: &toml::Value) -> toml::Value {
+    let mut value = value.clone();
+    if let Some(table) = value.as_table_mut() {
+        table.retain(|key, _| !["stage", "name", "about", "prompt"].contains(&key));
+        let steps = table.get_mut("step").and_then(toml::Value::as_array_mut);
+        steps.into_iter().flatten().for_each(|step| *step = without_wording(step));
+    }
+    value
+}
+
+/// The text of each part of a playbook. What belongs to no stage and no function is the part `*`.
+fn texts(text: &str) -> BTreeMap<String, Vec<toml::Value>> {
+    let tables: toml::Table = text.parse().expect("it is TOML");
+    let (playbook, _) = Playbook::parse("shipped", text, &mut Problems::default()).expect("it is valid");
+    let entries = |key: &str| tables.get(key).and_then(toml::Value::as_table).into_iter().flatten();
+    let mut parts: BTreeMap<String, Vec<toml::Value>> = BTreeMap::new();
+    for (name, value) in ["env", "inputs", "node-vars"].into_iter().flat_map(entries) {
+        parts.entry("*".into()).or_default().extend([name.as_str().into(), without_wording(value)]);
+    }
+    parts.extend(entries("functions").map(|(name, body)| (format!("functions.{name}"), vec![body.clone()])));
+    for (procedure, stages) in &playbook.procedures {
+        let written = tables[procedure.as_str()].as_array().expect("a procedure is a list");
+        for (stage, written) in stages.iter().zip(written) {
+            let id = stage.ident().filter(|_| stage.use_.is_none());
+            let part = id.map_or("*".into(), |id| format!("{}/{id}", procedure.value));
+            parts.entry(part).or_default().push(without_wording(written));
+        }
+    }
+    parts
+}
+
+fn todays_parts(folder: &Path) -> Parts {
+    let mut parts = Parts::new();
+    for entry in std::fs::read_dir(folder).expect("it is in the tree").flatten() {
+        let file = entry.file_name().to_string_lossy().into_owned();
+        let Some(name) = file.strip_suffix(".toml").filter(|name| !name.contains('.')) else { continue };
+        let texts = texts(&std::fs::read_to_string(entry.path()).expect("it is readable"));
+        parts.extend(texts.iter().map(|(part, text)| (format!("{name} {part}"), (hawiz::digest::json(text), 0))));
+    }
+    let revisions = std::fs::read_to_string(folder.join("revisions.txt")).expect("it is in the tree");
+    for line in revisions.lines().filter_map(|line| line.split('#').next()).filter(|line| !line.trim().is_empty()) {
+        let [name, part, number] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+            panic!("revisions.txt: `{line}` is not PLAYBOOK PART NUMBER");
+        };
+        let known = parts.get_mut(&format!("{name} {part}"));
+        let (_, revision) = known.unwrap_or_else(|| panic!("revisions.txt: `{name}` has no part `{part}`"));
+        *revision = (*revision).max(number.parse().expect("revisions.txt: the third word is a number"));
+    }
+    parts
+}
+
+#[test]
+fn each_change_of_a_shipped_playbook_is_a_correction_or_has_a_revision() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let (today, path) = (todays_parts(&root.join("playbooks")), root.join("tests/golden/shipped.txt"));
+    let recorded = std::fs::read_to_string(&path).expect("the parts are recorded");
+    let mut undecided = Vec::new();
+    for line in recorded.lines() {
+        let [revision, digest, part] = line.rsplitn(3, ' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        let revision: u32 = revision.parse().expect("a number");
+        let Some((new_digest, new_revision)) = today.get(part) else { continue };
+        assert!(*new_revision >= revision, "{part}: a lower revision would make outdated answers valid again");
+        if new_digest != digest && *new_revision == revision {
+            undecided.push(part);
+        }
+    }
+    let does_the_same = std::env::var_os("HAWIZ_DOES_THE_SAME").is_some();
+    assert!(
+        undecided.is_empty() || bless() && does_the_same,
+        "these parts of shipped playbooks have changed:\n  {}\n\
+         Would an operator who has answered their gates want to be asked again?\n\
+         yes: give the part a higher number in playbooks/revisions.txt, and run with HAWIZ_BLESS=1\n\
+         no, for all that remain: run with HAWIZ_BLESS=1 HAWIZ_DOES_THE_SAME=1",
+        undecided.join("\n  ")
+    );
+    let lines: String =
+        today.iter().map(|(part, (digest, revision))| format!("{part} {digest} {revision}\n")).collect();
+    if bless() {
+        std::fs::write(&path, &lines).expect("the expectation can be written");
+    } else {
+        assert!(recorded == lines, "parts were added, removed or revised; run with HAWIZ_BLESS=1");
+    }
+}
