@@ -66,11 +66,17 @@ fn real_servers(name: &str, route: &str) {
     let said = String::from_utf8_lossy(&out.stdout);
     assert!(
         out.status.success() && said.ends_with("== well done\n"),
-        "{}\n{said}\n{}\n{}",
+        "{}; its last lines:\n{}\n{}\n{}",
         out.status,
+        last_lines(&said, 40),
         String::from_utf8_lossy(&out.stderr),
-        log.lines().rev().take(60).collect::<Vec<_>>().into_iter().rev().collect::<Vec<_>>().join("\n")
+        last_lines(&log, 30)
     );
+}
+
+fn last_lines(text: &str, count: usize) -> String {
+    let lines: Vec<&str> = text.lines().collect();
+    lines[lines.len().saturating_sub(count)..].join("\n")
 }
 
 #[test]

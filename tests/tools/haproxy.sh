@@ -59,6 +59,16 @@ tell 'enable server db/new; disable server db/old'
 steps 0 "run.haproxy-only = $(of new)"
 await connections 1
 
+say "a session whose client has left, and whose server never closes, does not count"
+tell 'enable server db/old; disable server db/new'
+python3 -c 'import socket; socket.create_connection(("127.0.0.1", 7000)).sendall(b"goodbye")'
+half_closed() { ss -Htno state fin-wait-2 'dport = :7001' | grep -qv timewait; }
+await half_closed
+connect 7000
+await connections 2
+steps 0 "run.haproxy-only = $(of new)" "run.haproxy-cut = $(of old)"
+await connections 1
+
 say "what would keep clients from the server is refused early"
 only() { echo "run.haproxy-only = { socket = '$dir/admin', backend = '$1', server = '${2-new}', keep = '$dir' }"; }
 steps 4 "$(only light none)"

@@ -181,7 +181,9 @@ pub(super) fn cut(p: &Server, fill: &dyn ParamResolver) -> Result<Recipe, String
     let run = args.fill_change("haproxy_tell @socket@ shutdown sessions server @backend@/@server@");
     let undo = RecipeUndo::None("what was cut is opened anew by its client".into());
     let guard = Some(args.fill_look(&format!("{OBEYS} @backend@")));
-    let done = args.fill_look(&format!("{IDLE} &&\n  _haproxy_note_reach @socket@ @backend@ is @server@"));
+    let done = args.fill_look(
+        "_haproxy_is_cut @socket@ @backend@ @server@ &&\n  _haproxy_note_reach @socket@ @backend@ is @server@",
+    );
     Ok(Recipe { guard, ..Recipe::plain(done, run, undo) })
 }
 

@@ -57,13 +57,30 @@ _haproxy_none_out_of_reach() {
   case $_left in *'(PID '*) echo "$_left" >&2; return 1 ;; esac
   _haproxy_note_reach "$1" "$2" is "$3"
 }
+_haproxy_half_closed() {
+  # SOCKET BACKEND SERVER COUNT: do that many sessions only wait for the server to close its side?
+  # They carry no request any more. `shutdown sessions` leaves them, and a dead server never closes
+  _at=$(haproxy_rows "$1" "$2" | awk -v s="$3" '$1 == s && $6 > 0 { print ($5 ~ /:/ ? "[" $5 "]" : $5) ":" $6 }')
+  [ -n "$_at" ] || return 1
+  # Those of other backends close in a moment. One with a `timewait` timer belongs to no process.
+  { ss -Htno "dst $_at" && sleep 0.3 && ss -Htno "dst $_at"; } 2>/dev/null | awk -v count="$4" '
+    $1 ~ /^FIN-WAIT/ && !/timer:.timewait/ && seen[$4]++ { closing++ } END { exit closing < count }'
+}
+_haproxy_is_cut() {
+  # SOCKET BACKEND SERVER: has it no session that can still carry a request?
+  haproxy_idle "$1" "$2" "$3" && return
+  [ $? = 1 ] || return 126
+  [ "${_left#* }" = 0 ] && _haproxy_half_closed "$1" "$2" "$3" "${_left% *}"
+}
 _haproxy_others_idle() {
   # SOCKET BACKEND SERVER: are the other servers without sessions? Maintenance alone ends none
   for _wait in 0 0.2; do
     sleep "$_wait"
     _stat=$(haproxy_ask "$1" 'show stat') || return $?
     _busy=$(printf '%s\n' "$_stat" | awk -F , -v b="$2" -v s="$3" '
-      $1 == b && $2 != s && $33 == 2 && $5 > 0 { printf " %s (%s)", $2, $5 }')
+      $1 == b && $2 != s && $33 == 2 && $5 > 0 { print $2, $5 }' | while read -r _name _count; do
+      _haproxy_half_closed "$1" "$2" "$_name" "$_count" || printf ' %s (%s)' "$_name" "$_count"
+    done)
     [ -n "$_busy" ] || return 0
   done
   echo "$2 still has sessions on$_busy" >&2
