@@ -204,24 +204,9 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// The first words of the reply if the lock was taken over. `src/session/lock.sh` and
-    /// `supervisor.sh` write them.
-    const LOCK_TAKEN: &str = "the lock was taken over";
-
-    /// Parses the reply of the node.
-    pub fn from_reply(reply: impl Into<String>) -> Self {
-        let why = reply.into();
-        if why.starts_with(Self::LOCK_TAKEN) { Refusal::LockTaken(why) } else { Refusal::Other(why) }
-    }
     pub fn why(&self) -> &str {
         let (Refusal::LockTaken(why) | Refusal::Other(why)) = self;
         why
-    }
-}
-
-impl<T: Into<String>> From<T> for Refusal {
-    fn from(reply: T) -> Self {
-        Refusal::from_reply(reply)
     }
 }
 

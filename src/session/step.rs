@@ -127,7 +127,7 @@ impl NodeSession {
                     self.step = Some((claim.clone(), FollowedStep::Recorded(running_step)));
                     return StartResult::Running;
                 }
-                Some(StepMessage::Refused(why)) => return StartResult::Refused(Refusal::from_reply(why)),
+                Some(StepMessage::Refused(refusal)) => return StartResult::Refused(refusal),
                 Some(StepMessage::Exists) => return StartResult::Lost("this attempt was claimed before".into()),
                 None if running_step.finished => break "its supervisor ended before the step began".to_string(),
                 None => {}

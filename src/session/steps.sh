@@ -57,11 +57,11 @@ hz_unclaimed() { # seq generation: why not
   fi
   if [ ! -d "${hz_d%/*}" ]; then
     hz_taken "$2"
-    hz_line "@$hz_n.$1!$hz_v"
+    hz_line "@$hz_n.$1!taken $hz_v"
   elif [ -z "$hz_made" ] && [ -e "$hz_d" ]; then
     hz_line "@$hz_n.$1="
   else
-    hz_line "@$hz_n.$1!$hz_x"
+    hz_line "@$hz_n.$1!failed $hz_x"
   fi
 }
 hz_lead() { # cap, - when there is nothing to read: becomes the leader
@@ -112,13 +112,15 @@ hz_kept() { # HASH.out or HASH.err: what is kept of it, the gap named
   echo "[hawiz: about $((hz_x + hz_y - hz_h - hz_h)) bytes were left out here]"
   cat "$1.tail" "$1" | tail -c "$hz_h"
 }
+# A refusal begins with a status word. Only a takeover makes the generation vanish.
 hz_refused() { # seq why
-  hz_v=$2
-  if [ ! -d "${hz_d%/*}" ]; then
-    hz_x=${hz_d%/*}
+  hz_x=${hz_d%/*}
+  if [ -d "$hz_x" ]; then
+    hz_line "@$hz_n.$1!failed $2"
+  else
     hz_taken "${hz_x##*/}"
+    hz_line "@$hz_n.$1!taken $hz_v"
   fi
-  hz_line "@$hz_n.$1!$hz_v"
 }
 hz_into() { # to where the claim is
   hz_f=${hz_d##*/}

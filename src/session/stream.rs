@@ -8,7 +8,7 @@
 
 use super::bounded_buffer::HeadAndTail;
 use super::protocol::{Link, LinkLost, find_bytes, now};
-use crate::node_client::{ClaimStatus, LookReply, StepProgress};
+use crate::node_client::{ClaimStatus, LookReply, Refusal, StepProgress};
 use crate::shell::Value;
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -168,11 +168,19 @@ pub fn parse_claim_status(reply: &str) -> ClaimStatus {
     }
 }
 
+/// Parses a refusal of the node: a status word, then the reason.
+fn parse_refusal(reply: &str) -> Refusal {
+    match reply.split_once(' ').unwrap_or((reply, "the node gave no reason")) {
+        ("taken", why) => Refusal::LockTaken(why.into()),
+        (_, why) => Refusal::Other(why.into()),
+    }
+}
+
 /// A message about a recorded step that is not output.
 pub enum StepMessage {
     /// The supervisor has started the step.
     Begun,
-    Refused(String),
+    Refused(Refusal),
     /// The claim existed before.
     Exists,
 }
@@ -243,7 +251,7 @@ impl RunningStep {
                 '~' => self.replica_incomplete = true,
                 '+' => self.message = Some(StepMessage::Begun),
                 '!' => {
-                    self.message = Some(StepMessage::Refused(rest.to_string()));
+                    self.message = Some(StepMessage::Refused(parse_refusal(rest)));
                     self.finished = true;
                 }
                 '=' => {
@@ -274,6 +282,13 @@ mod tests {
 
     const MARK: &[u8] = b"@0123456789abcdef.000002";
 
+    #[test]
+    fn the_status_word_of_a_refusal_decides_and_not_its_reason() {
+        assert_eq!(parse_refusal("taken by eve"), Refusal::LockTaken("by eve".into()));
+        let why = "the lock was taken over";
+        assert_eq!(parse_refusal(&format!("failed {why}")), Refusal::Other(why.into()));
+    }
+
     /// Outputs with the marks of this session.
     fn samples() -> Vec<Vec<u8>> {
         let texts = [
@@ -281,7 +296,7 @@ mod tests {
             "@M<\nno end of line@M>126 it was taken; by x\n",
             "@M+4711\n@M1\nhello\n@M0\n@M2\nwrong\n@M0\n@M>3\n",
             "@M+1\n@M1\n@M not a mark @M~\n@M0\n@Mgout\nhead@M0\n@M?\n",
-            "@M!the lock was taken over\n",
+            "@M!taken the lock was taken over\n",
             "@M=\n",
         ];
         texts.map(|t| t.replace("@M", &String::from_utf8_lossy(MARK)).into_bytes()).to_vec()

@@ -12,7 +12,7 @@ exec </dev/null
 # HASH.go is created by its absolute path, which does not exist any more after a takeover. All other
 # paths are relative, because the record of a running step moves with the lock's generation.
 hz_f=${hz_d##*/}
-cd "${hz_d%/*}" 2>/dev/null || { echo "r the lock was taken over"; exit 70; }
+cd "${hz_d%/*}" 2>/dev/null || { echo "r its record is gone"; exit 70; }
 read -r hz_x </proc/$$/stat
 set -- ${hz_x##*) }
 hz_t=${20}
@@ -23,7 +23,7 @@ hz_go() {
 set -C
 if ! { hz_go >"$hz_d.go"; } 2>>"$hz_f.err"; then
   read -r hz_x <"$hz_f.err"
-  if [ -e "$hz_f.go" ]; then echo "r it was revoked before it began"; else echo "r the lock was taken over (${hz_x##*: })"; fi
+  if [ -e "$hz_f.go" ]; then echo "r it was revoked before it began"; else echo "r its record could not be made (${hz_x##*: })"; fi
   exit 70
 fi
 set +C

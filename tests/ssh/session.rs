@@ -11,7 +11,7 @@ mod prompts;
 use crate::sshd::{Server, Sshd, wait_until};
 use crate::test_node::{SOON, claim, run, sent};
 #[allow(dead_code, reason = "shared with the tests of the session protocol")]
-use hawiz::node_client::{ClaimStatus, Greeting, LockResult, NodeClient, StartResult, StepProgress};
+use hawiz::node_client::{ClaimStatus, Greeting, LockResult, NodeClient, Refusal, StartResult, StepProgress};
 use hawiz::plan::Node;
 use hawiz::records::claim::Claim;
 use hawiz::session::Fleet;
@@ -306,5 +306,5 @@ fn another_control_host_finds_over_ssh_what_the_first_has_left_and_what_its_reco
         String::from_utf8_lossy(&copied.journals[0]).split_inclusive('\n').filter(|l| *l != "\n").collect();
     assert!(lines == journal, "{} of {}", lines.len(), journal.len());
     let late = first.start("n", &claim(&hello.boot, "late", 1), &sent("true"));
-    assert_eq!(late, StartResult::Refused("the lock was taken over; gone".into()));
+    assert_eq!(late, StartResult::Refused(Refusal::LockTaken("the lock was taken over; gone".into())));
 }

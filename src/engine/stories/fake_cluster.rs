@@ -261,7 +261,7 @@ impl NodeClient for FakeEnvironment {
         }
         let unlocked = !w.unrecorded.contains(node) && w.locks.get(node).is_none_or(|(run, _)| *run != claim.run);
         if unlocked {
-            return StartResult::Refused("the lock was taken over".into());
+            return StartResult::Refused(Refusal::LockTaken("the lock was taken over".into()));
         }
         let act = w.acts.get_mut(&text).and_then(|acts| acts.pop_front());
         let slow = match act {
@@ -278,7 +278,8 @@ impl NodeClient for FakeEnvironment {
             _ => None,
         };
         if let Some(CommandBehaviour::Refused(why)) = act {
-            return StartResult::Refused(why.into());
+            let refusal = if why.starts_with("the lock was taken over") { Refusal::LockTaken } else { Refusal::Other };
+            return StartResult::Refused(refusal(why.into()));
         }
         let ends = self.now.get() + Duration::from_secs(slow);
         let lost = truth.is_some();

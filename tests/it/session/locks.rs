@@ -2,7 +2,7 @@
 
 use crate::test_node::*;
 use hawiz::journal::RunFiles;
-use hawiz::node_client::{ClaimStatus, LockResult, NodeClient, StartResult, StepProgress};
+use hawiz::node_client::{ClaimStatus, LockResult, NodeClient, Refusal, StartResult, StepProgress};
 use hawiz::records::system_record::SystemRecord;
 use hawiz::session::{LeftoverClaim, claim_name};
 use rustix::process::{Signal, kill_process};
@@ -37,7 +37,7 @@ fn a_claim_of_who_lost_the_lock_fails_and_says_who_has_it_and_why() {
         assert!(was.expect("it was held").starts_with("me@here, pid 1, run r, since 2"), "{}", w.shell);
         let why = "the lock was taken over; unlocked by you@there: it's gone, 100% \\c";
         let late = first.start("n", &claim(&hello.boot, "late", 1), &sent("true"));
-        assert_eq!(late, StartResult::Refused(why.into()), "{}", w.shell);
+        assert_eq!(late, StartResult::Refused(Refusal::LockTaken(why.into())), "{}", w.shell);
         assert_eq!(second.lock("n", "other", "m", "you@there, pid 2"), Ok(LockResult::Ours), "{}", w.shell);
         let StartResult::Refused(late) = first.start("n", &claim(&hello.boot, "late", 1), &sent("true")) else {
             panic!("{}: it began", w.shell)
@@ -136,7 +136,12 @@ fn breaking_a_lock_forbids_what_was_claimed_and_has_not_begun() {
             assert_eq!(second.lock_status("n", Some("r")).expect("a session").claims, never, "{}", w.shell);
             kill_process(leader, Signal::CONT).expect("it is ours");
             let started = started.join().expect("no panic");
-            assert_eq!(started, StartResult::Refused("the lock was taken over; gone".into()), "{}", w.shell);
+            assert_eq!(
+                started,
+                StartResult::Refused(Refusal::LockTaken("the lock was taken over; gone".into())),
+                "{}",
+                w.shell
+            );
             assert_eq!(second.claim_status("n", &c), Ok(ClaimStatus::Never), "{}", w.shell);
         });
         assert!(!witness.exists(), "{}", w.shell);
@@ -295,7 +300,12 @@ fn after_the_lock_was_broken_the_old_holder_adds_nothing_to_any_copy() {
         fs::write(w.dir.join("journal.jsonl"), "one\ntwo\n").expect("ours");
         first.syslog("n", "late");
         let late = first.start("n", &claim(&boot, "two", 1), &sent("true"));
-        assert_eq!(late, StartResult::Refused("the lock was taken over; gone".into()), "{}", w.shell);
+        assert_eq!(
+            late,
+            StartResult::Refused(Refusal::LockTaken("the lock was taken over; gone".into())),
+            "{}",
+            w.shell
+        );
         assert_eq!(copied(w), kept, "{}", w.shell);
     });
 }

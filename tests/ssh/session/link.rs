@@ -156,7 +156,7 @@ fn a_node_that_was_rebooted_between_two_steps_is_seen_and_nothing_more_is_starte
     let started = fleet.start("n", &claim(&hello.boot, "two", 1), &sent(text));
     assert_eq!(
         (started, times(&witness)),
-        (StartResult::Refused("the node was rebooted since the run began".into()), 1)
+        (StartResult::Refused(Refusal::Other("the node was rebooted since the run began".into())), 1)
     );
 }
 
