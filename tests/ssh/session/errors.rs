@@ -21,9 +21,25 @@ fn refused(name: &str, node: Node, server: &Sshd, within: Duration) {
     golden(name, &why, server);
 }
 
+/// Replaces the number of a line in known_hosts by the kind of its key. All tests add their lines to this
+/// file, so the number depends on which of them ran before.
+fn with_known_line(text: &str) -> String {
+    let file = std::env::var("HAWIZ_SSH_CONFIG").unwrap_or_default().replace("config-", "known-");
+    let Some((before, rest)) = text.split_once(&format!("{file}:")).filter(|_| !file.is_empty()) else {
+        return text.into();
+    };
+    let after = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    let Ok(number) = rest[..rest.len() - after.len()].parse::<usize>() else { return text.into() };
+    let lines = std::fs::read_to_string(&file).expect("the message names it");
+    let mut words: Vec<&str> = lines.lines().nth(number - 1).expect("the message names it").split(' ').collect();
+    // The key itself.
+    words.pop();
+    format!("{before}{file}:{{line with {}}}{after}", words.join(" "))
+}
+
 #[track_caller]
 fn golden(name: &str, text: &str, server: &Sshd) {
-    let mut shown = text.to_string();
+    let mut shown = with_known_line(text);
     for kind in ["ed25519", "ecdsa", "rsa"] {
         for key in [
             format!("host-a-{kind}"),
