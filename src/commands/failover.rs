@@ -25,7 +25,7 @@ use crate::runner::fleet::connect_fleet;
 use crate::runner::login_prompts::{LoginPrompter, answers_from_environment, terminal_prompter};
 use crate::runner::readiness::reachable_nodes;
 use crate::runner::reading::Reading;
-use crate::session::{AnswerLimit, Fleet};
+use crate::session::{AnswerLimit, Fleet, SlowLogin};
 use crate::suggestion::{Hint, SuggestedCommand};
 use crate::ui::term::TermView;
 use crate::ui::waiting::WaitingView;
@@ -129,7 +129,7 @@ fn test_devices(loaded: &LoadedPlan, devices: &Devices, state_dir: &Path) -> Vec
     let mut nodes = devices.nodes();
     nodes.retain(|n| loaded.plan.source() == Some(n) || loaded.plan.target.as_ref() == Some(n));
     let fleet = connect_fleet(&loaded.plan, &loaded.site_folder, state_dir, answers_from_environment());
-    let limit = AnswerLimit { within: LIVENESS_TIMEOUT, allows_slow_login: true };
+    let limit = AnswerLimit { within: LIVENESS_TIMEOUT, slow_login: SlowLogin::AfterHandshake };
     devices.warnings(state_dir, nodes, &mut fleet.answers_within(limit))
 }
 

@@ -10,14 +10,14 @@ use crate::node_client::{Greeting, NodeAnswers, NodeClient, NodeQuestions, Unrea
 use crate::plan::{Node, Plan};
 use crate::problem::{Exit, Fatal};
 use crate::records::event::PeerStatus;
-use crate::session::AnswerLimit;
+use crate::session::{AnswerLimit, SlowLogin};
 use crate::shell::Value;
 use crate::ui::waiting::WaitingView;
 use crate::ui::{Emphasis, Style};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The time limit for a node, in seconds, if neither the flag nor the environment has one.
+/// The time limit for a silent node, in seconds, if neither the flag nor the environment has one.
 const DEFAULT_TIMEOUT: u32 = 2;
 
 #[derive(Clone, Copy)]
@@ -28,22 +28,28 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
-    /// `timeout`: from the command line. `allows_slow_login`: see [`AnswerLimit`].
+    /// `timeout`: from the command line. `allows_slow_login`: a limit that the operator has set ends with the
+    /// answer of sshd. The default limit never ends a login that makes progress.
     pub fn new(common: &GlobalArgs, timeout: Option<u32>, allows_slow_login: bool) -> Result<Reading, Fatal> {
         let seconds = match (timeout, std::env::var("HAWIZ_TIMEOUT").ok().filter(|v| !v.is_empty())) {
-            (Some(seconds), _) => seconds,
-            (None, None) => DEFAULT_TIMEOUT,
+            (Some(seconds), _) => Some(seconds),
+            (None, None) => None,
             (None, Some(text)) => {
-                text.parse().ok().filter(|seconds| (1..=3600).contains(seconds)).ok_or_else(|| {
+                Some(text.parse().ok().filter(|seconds| (1..=3600).contains(seconds)).ok_or_else(|| {
                     Fatal::new(Exit::Usage, format!("`$HAWIZ_TIMEOUT` is `{}`", text.escape_debug()))
                         .hint("it is a number of seconds from 1 to 3600")
-                })?
+                })?)
             }
+        };
+        let slow_login = match seconds {
+            None => SlowLogin::UnlessSilent,
+            Some(_) if allows_slow_login => SlowLogin::AfterHandshake,
+            Some(_) => SlowLogin::Never,
         };
         let style = Style::stdout(color_mode(common), verbosity(common));
         // Other formats are printed once, complete.
         let is_drawn = matches!(common.output, None | Some(OutputArg::Term));
-        let limit = AnswerLimit { within: Duration::from_secs(seconds.into()), allows_slow_login };
+        let limit = AnswerLimit { within: Duration::from_secs(seconds.unwrap_or(DEFAULT_TIMEOUT).into()), slow_login };
         Ok(Reading { limit, style: Style { live: style.live && is_drawn, ..style } })
     }
 

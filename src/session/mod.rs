@@ -53,7 +53,7 @@ mod watcher;
 use crate::journal::RunFiles;
 use crate::node_client::{ClaimStatus, Greeting, LookCall, LookReply, NodeClient, Unreachable};
 use crate::plan::Node;
-use crate::transport::{Connections, LoginPrompt, LoginReply, SshInfo, room};
+use crate::transport::{Connections, LoginPrompt, LoginReply, LoginState, SshInfo, room};
 use connect::Connector;
 pub use connect::DEFAULT_STATE_DIR;
 pub use lock::{BrokenLock, Lock};
@@ -63,7 +63,7 @@ pub use replicate::unpack_plan;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
-pub use survey::AnswerLimit;
+pub use survey::{AnswerLimit, SlowLogin};
 pub use takeover::{FetchedReplica, LeftoverClaim, LockStatus, claim_name};
 use watcher::Watcher;
 
@@ -131,11 +131,19 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
     fn answer_logins(&mut self, nodes: &[&str]) {
         // A node with a limited wait is not worth a question to the operator.
         let closed = |s: &&NodeSession| {
-            nodes.contains(&s.connector.node.name.as_str()) && !s.has_first_answer() && s.max_wait.is_none()
+            nodes.contains(&s.connector.node.name.as_str())
+                && !s.has_first_answer()
+                && s.max_wait.is_none()
+                && s.slow_failure.is_none()
         };
         let closed: Vec<&Node> = self.sessions.iter().filter(closed).map(|s| &s.connector.node).collect();
-        let limit = self.sessions.iter().find_map(|s| s.answer_limit).map(|limit| now() + limit.within);
-        let is_enough = || limit.is_some_and(|until| now() >= until);
+        let (limit, began) = (self.sessions.iter().find_map(|s| s.answer_limit), now());
+        let connections = &self.connections;
+        let is_awaited = |limit: AnswerLimit, node: &Node| {
+            connections.login_state(node) != LoginState::Idle && limit.awaits(connections, node)
+        };
+        let is_enough =
+            || limit.is_some_and(|limit| now() >= began + limit.within && !closed.iter().any(|n| is_awaited(limit, n)));
         self.connections.await_logins(&closed, &mut self.prompter, &is_enough);
     }
     /// Returns the state of each node's lock. Changes nothing.

@@ -56,6 +56,8 @@ pub struct NodeSession {
     pub(super) max_wait: Option<Duration>,
     /// The same for commands that only read; see [`super::survey`].
     pub(super) answer_limit: Option<AnswerLimit>,
+    /// Why a login failed that took longer than `answer_limit`. The command does not wait for it again.
+    pub(super) slow_failure: Option<ConnectError>,
     pub(super) connect_started: Duration,
     pub(super) link: Option<Link>,
     /// A second channel for requests while `link` is busy with a step.
@@ -134,6 +136,7 @@ impl NodeSession {
             finished_connect: None,
             max_wait: None,
             answer_limit: None,
+            slow_failure: None,
             connect_started: Duration::ZERO,
             link: None,
             second_channel: None,

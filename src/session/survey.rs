@@ -5,22 +5,49 @@
 //! Invariant: login prompts are answered on the caller's thread while the nodes work.
 //!
 //! A run waits for its nodes, because it must not miss one. `status` must end soon, even if a node is
-//! lost.
+//! lost. So the limit ends the wait for a node that gives no sign, and not a login that is only slow.
 
 use super::connect::ConnectResult;
 use super::node_session::NodeSession;
 use super::{Fleet, parallel, unknown_node};
 use crate::node_client::{LookCall, NodeAnswers, NodeClient, NodeQuestions, OnAnswer, Unreachable};
 use crate::plan::Node;
-use crate::transport::{ConnectError, LoginPrompt, LoginReply};
+use crate::transport::{ConnectError, Connections, LoginPrompt, LoginReply, LoginState};
+use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
 /// How long a command that only reads waits until a session is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AnswerLimit {
     pub within: Duration,
-    /// A node whose sshd has answered in time may take as long to log in as in a run.
-    pub allows_slow_login: bool,
+    pub slow_login: SlowLogin,
+}
+
+/// Which logins may take longer than the limit, as long as in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SlowLogin {
+    Never,
+    /// The node's sshd has finished the key exchange in time.
+    AfterHandshake,
+    /// All but those whose request for a connection stays unanswered. A program such as that of `via`
+    /// shows no progress, so it is awaited while it runs.
+    UnlessSilent,
+}
+
+/// How often a slow login is checked for silence.
+const LOGIN_POLL: Duration = Duration::from_millis(50);
+
+impl AnswerLimit {
+    /// Whether the login of this node is still awaited after the limit.
+    pub(super) fn awaits(&self, connections: &Connections, node: &Node) -> bool {
+        match self.slow_login {
+            SlowLogin::Never => false,
+            SlowLogin::AfterHandshake => connections.ssh_info(node).is_some_and(|info| !info.banner.is_empty()),
+            SlowLogin::UnlessSilent => {
+                !matches!(connections.login_state(node), LoginState::Unanswered(time) if time >= self.within)
+            }
+        }
+    }
 }
 
 impl NodeSession {
@@ -29,15 +56,30 @@ impl NodeSession {
         &mut self,
         limit: AnswerLimit,
     ) -> Result<Option<(ConnectResult, Duration)>, ConnectError> {
-        let connections = self.connector.connections.clone();
-        self.open_within(limit.within, "").or_else(|error| {
-            let has_answered = connections.ssh_info(&self.connector.node).is_some_and(|info| !info.banner.is_empty());
-            if limit.allows_slow_login && has_answered && self.pending_connect.is_some() {
-                return Ok(self.pending_connect.take().and_then(|pending| pending.recv().ok()));
+        if let Some(error) = &self.slow_failure {
+            return Err(error.clone());
+        }
+        let no_answer = match self.open_within(limit.within, "") {
+            Err(error) => error,
+            opened => return opened,
+        };
+        let (connections, node) = (&self.connector.connections, &self.connector.node);
+        while let Some(pending) = self.pending_connect.as_ref().filter(|_| limit.awaits(connections, node)) {
+            let result = match pending.recv_timeout(LOGIN_POLL) {
+                Err(RecvTimeoutError::Timeout) => continue,
+                result => result.ok(),
+            };
+            self.pending_connect = None;
+            if let Some((Err(error), _)) = &result
+                && !connections.lacks_password(node)
+            {
+                connections.abandon(node);
+                self.slow_failure = Some(error.clone());
             }
-            connections.abandon(&self.connector.node);
-            Err(error)
-        })
+            return Ok(result);
+        }
+        connections.abandon(node);
+        Err(no_answer)
     }
 
     fn answer(&mut self, looks: &[LookCall]) -> NodeAnswers {

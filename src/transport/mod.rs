@@ -125,6 +125,16 @@ pub struct SshInfo {
     pub notes: Vec<String>,
 }
 
+/// How far the SSH login of a node is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LoginState {
+    /// It has ended, or has not begun.
+    Idle,
+    InProgress,
+    /// The node, or a bastion on the way, has not accepted the connection for this long.
+    Unanswered(Duration),
+}
+
 /// A question for the operator that a login needs answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LoginPrompt {
@@ -275,6 +285,10 @@ impl Connections {
         if !ssh_nodes.is_empty() {
             self.ssh.await_logins(&ssh_nodes, ask, is_enough);
         }
+    }
+
+    pub fn login_state(&self, node: &Node) -> LoginState {
+        self.ssh.login_state(node)
     }
 
     /// Gives up a node that does not answer: ends the program that should reach it. Otherwise the

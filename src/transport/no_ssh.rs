@@ -3,7 +3,7 @@
 //! OpenSSL takes most of the time of a first build, and nodes on this machine or behind `via` do
 //! not need it.
 
-use super::{ConnectError, LoginPrompt, LoginReply, SshInfo, Stream};
+use super::{ConnectError, LoginPrompt, LoginReply, LoginState, SshInfo, Stream};
 use crate::plan::Node;
 use std::path::Path;
 use std::time::Duration;
@@ -16,6 +16,9 @@ impl SshConnections {
     }
     pub fn preconnect(&self, _: &Node) {}
     pub fn await_logins(&self, _: &[&Node], _: &mut dyn FnMut(&LoginPrompt) -> LoginReply, _: &dyn Fn() -> bool) {}
+    pub fn login_state(&self, _: &Node) -> LoginState {
+        LoginState::Idle
+    }
     pub fn ssh_info(&self, _: &Node) -> Option<SshInfo> {
         None
     }

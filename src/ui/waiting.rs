@@ -150,7 +150,11 @@ fn waiting_style(style: &Style, within: Duration) -> ProgressStyle {
     let ticks = if style.ascii { "|/-\\ " } else { "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏ " };
     let seconds = move |state: &ProgressState, out: &mut dyn Write| {
         // Nothing can be done if it cannot be drawn.
-        let _ = write!(out, "{} s of {} s", state.elapsed().as_secs(), within.as_secs());
+        let _ = match state.elapsed().as_secs() {
+            // A login that makes progress may take longer than the limit.
+            seconds if seconds > within.as_secs() => write!(out, "{seconds} s"),
+            seconds => write!(out, "{seconds} s of {} s", within.as_secs()),
+        };
     };
     ProgressStyle::with_template("{spinner} {msg}: connecting, {seconds}")
         .expect("the template is valid")

@@ -382,6 +382,19 @@ fn status_names_the_commands_that_help() {
 }
 
 #[test]
+fn by_default_a_slow_login_is_awaited() {
+    let cluster = cluster();
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
+    let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("it was written");
+    let slow = site.replace("via = [\"sh\", \"-c\", ", "via = [\"sh\", \"-c\", 'sleep 3; eval \"$0\"', ");
+    assert_ne!(slow, site);
+    cluster.write_file("hawiz.toml", &slow);
+    for command in [&["status"][..], &["nodes"], &["check", "failover"], &["failover", "--dryrun"]] {
+        cluster.hawiz_with(command, &[("HAWIZ_TIMEOUT", "")]).exits_with(0);
+    }
+}
+
+#[test]
 fn a_node_that_does_not_answer_is_not_called_down_and_delays_nothing_else() {
     let cluster = cluster();
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);

@@ -12,6 +12,7 @@ use super::channel::{ChannelTarget, LocalPipes, SshChannel};
 use super::dial::{self, Socket};
 use super::host_key;
 use super::login;
+use super::phases::Phase;
 use super::{ConnectSpec, ConnectionStates, SshInfo};
 use crate::transport::{ConnectError, room};
 use rustix::event::{PollFd, PollFlags, Timespec, eventfd, poll};
@@ -93,7 +94,9 @@ pub(super) fn start(spec: ConnectSpec, progress: Arc<ConnectionStates>, number: 
         let progress = &progress;
         let mut info = spec.info();
         progress.set_info(&spec.node, info.clone());
+        progress.phases.enter(&spec.node, Phase::Working);
         let opened = open(&spec, progress, number, &mut info);
+        progress.phases.end(&spec.node);
         progress.set_info(&spec.node, info);
         match opened {
             Ok((session, socket)) => {
@@ -123,6 +126,7 @@ fn open(
     info: &mut SshInfo,
 ) -> Result<(Session, Socket), ConnectError> {
     let socket = dial::dial(spec, progress)?;
+    progress.phases.enter(&spec.node, Phase::Working);
     info.address.clone_from(&socket.address);
     let mut session = Session::new().map_err(|error| ConnectError::new(error.message().to_string()))?;
     session.set_blocking(false);

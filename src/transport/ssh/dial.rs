@@ -10,6 +10,7 @@
 use super::channel::{ChannelTarget, LocalPipes};
 use super::config::AddressPolicy;
 use super::connection::{ChannelRequest, timespec};
+use super::phases::Phase;
 use super::{ConnectSpec, ConnectionStates, Route};
 use crate::transport::{ConnectError, command, room};
 use rustix::event::{PollFd, PollFlags, poll};
@@ -84,7 +85,7 @@ fn error_text(error: &std::io::Error) -> String {
 
 pub(super) fn dial(spec: &ConnectSpec, progress: &ConnectionStates) -> Result<Socket, ConnectError> {
     match &spec.route {
-        Route::Direct => tcp(spec),
+        Route::Direct => tcp(spec, progress),
         Route::Command(command) => {
             let (local, remote) = pair()?;
             let piped = command::piped(command, remote).map_err(|error| {
@@ -94,6 +95,7 @@ pub(super) fn dial(spec: &ConnectSpec, progress: &ConnectionStates) -> Result<So
             Ok(Socket { fd: local, address, tcp: false, _command: Some(piped), _bastion: None })
         }
         Route::Bastion(connection, bastion) => {
+            progress.phases.enter(&spec.node, Phase::Behind(connection.name.clone()));
             // The bastion's login may need the operator, whose answer has no time limit.
             progress
                 .wait_until_ready(connection.number, true)
@@ -103,6 +105,7 @@ pub(super) fn dial(spec: &ConnectSpec, progress: &ConnectionStates) -> Result<So
             let (opened, answer) = channel();
             let pipes = LocalPipes { input, output: remote, errors: None, exit_notice: Arc::default(), opened };
             let target = ChannelTarget::Port(spec.config.hostname.clone(), spec.config.port);
+            progress.phases.enter(&spec.node, Phase::Calling(Instant::now()));
             let was_sent = connection.ask_operator(ChannelRequest::Open(target, pipes));
             let timeout = spec.config.connect_timeout.unwrap_or(CONNECT_TIMEOUT);
             let opened = if was_sent { answer.recv_timeout(timeout).ok() } else { None };
@@ -139,7 +142,7 @@ fn pair() -> Result<(OwnedFd, OwnedFd), ConnectError> {
     sockets.map_err(|e| ConnectError::new(error_text(&e.into())))
 }
 
-fn tcp(spec: &ConnectSpec) -> Result<Socket, ConnectError> {
+fn tcp(spec: &ConnectSpec, progress: &ConnectionStates) -> Result<Socket, ConnectError> {
     let (host, port) = (spec.config.hostname.as_str(), spec.config.port);
     let reason = |e: &std::io::Error| error_text(e).replace("failed to lookup address information: ", "");
     let addresses = resolve(host, port)?.map_err(|e| {
@@ -165,6 +168,10 @@ fn tcp(spec: &ConnectSpec) -> Result<Socket, ConnectError> {
     let until = Instant::now() + spec.config.connect_timeout.unwrap_or(CONNECT_TIMEOUT);
     let mut last = ConnectError::new(format!("`{host}` has no address of the wanted family"));
     for (i, address) in addresses.iter().enumerate() {
+        // A host is not silent before its last address was tried.
+        if i + 1 == addresses.len() {
+            progress.phases.enter(&spec.node, Phase::Calling(Instant::now()));
+        }
         // Each remaining address gets an equal share of the time.
         let remaining = until.saturating_duration_since(Instant::now()) / (addresses.len() - i) as u32;
         match connect(address, bind_address.as_ref(), Instant::now() + remaining) {

@@ -21,13 +21,15 @@ mod host_key;
 pub mod key_file;
 pub mod known_hosts;
 mod login;
+mod phases;
 
-use super::{ConnectError, LoginPrompt, LoginReply, SshInfo, Stream, pipes};
+use super::{ConnectError, LoginPrompt, LoginReply, LoginState, SshInfo, Stream, pipes};
 use crate::plan::Node;
 use channel::ChannelTarget;
 use config::{LocalUser, SshConfig, SshGOutputs};
 use connection::{ChannelRequest, ConnectionHandle};
 use known_hosts::KnownHostsCache;
+use phases::Phases;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -60,6 +62,7 @@ struct ConnectionStates {
     changed: Condvar,
     /// What is known of each host, also after a failed login.
     info: Mutex<BTreeMap<String, SshInfo>>,
+    phases: Phases,
     /// The number of callers that currently answer prompts.
     responders: AtomicUsize,
     /// The operator's answers, by what they were for.
@@ -179,6 +182,7 @@ impl ConnectSpec {
 struct SharedConnection {
     handle: ConnectionHandle,
     number: u64,
+    name: String,
 }
 impl SharedConnection {
     fn ask_operator(&self, request: ChannelRequest) -> bool {
@@ -294,6 +298,10 @@ impl SshConnections {
         self.progress.info.lock().expect("no thread panics while it holds the lock").get(&node.name).cloned()
     }
 
+    pub fn login_state(&self, node: &Node) -> LoginState {
+        self.progress.phases.login_state(&node.name)
+    }
+
     /// Opens another shell on a node.
     pub(super) fn shell(&self, node: &Node, command: &str) -> Result<Stream, ConnectError> {
         let mut refusal = None;
@@ -385,8 +393,8 @@ impl SshConnections {
             local_user: Arc::clone(&self.local_user),
             known_hosts: Arc::clone(&self.known_hosts),
         };
-        let connection =
-            Arc::new(SharedConnection { handle: connection::start(spec, Arc::clone(&self.progress), number), number });
+        let handle = connection::start(spec, Arc::clone(&self.progress), number);
+        let connection = Arc::new(SharedConnection { handle, number, name: name.clone() });
         self.connections().entry(name).or_default().push(Arc::clone(&connection));
         connection
     }
