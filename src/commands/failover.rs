@@ -168,12 +168,14 @@ pub(super) fn require_reason(
     let interval = loaded.min_interval.filter(|_| loaded.plan.failover.is_some() && comment.is_none());
     let Some(interval) = interval else { return Ok(args.comment.clone()) };
     let Some(last) = journal::latest_failover_of(state_dir, &System::of(&loaded.plan))? else { return Ok(None) };
-    let elapsed = parse_time(&last.ended).map(|t| (chrono::Utc::now() - t).to_std().unwrap_or_default());
-    let Some(elapsed) = elapsed.filter(|elapsed| *elapsed < interval) else { return Ok(None) };
+    let when = match parse_time(&last.ended).map(|ended| (chrono::Utc::now() - ended).to_std()) {
+        Some(Ok(elapsed)) if elapsed < interval => format!("{}s ago, less than", elapsed.as_secs()),
+        Some(Err(_)) => "before the clock was set back, perhaps within".into(),
+        _ => return Ok(None),
+    };
     let text = format!(
-        "run `{}` failed over {}s ago, less than `min-interval` ({}s): the system itself may be at fault",
+        "run `{}` failed over {when} `min-interval` ({}s): the system itself may be at fault",
         last.id,
-        elapsed.as_secs(),
         interval.as_secs()
     );
     if !ask {

@@ -192,7 +192,7 @@ pub(super) fn find_elsewhere(
     let runs = fleet.replicated_runs_on(&others);
     let matching = |runs: Vec<String>| match run {
         Some(run) => journal::only(runs, run).ok().flatten(),
-        None => runs.into_iter().max(),
+        None => runs.last().cloned(),
     };
     let found = others.into_iter().zip(runs).filter_map(|(node, runs)| Some((node, matching(runs.ok()?)?)));
     found.reduce(|best, other| if other.1 > best.1 { other } else { best })
@@ -212,14 +212,13 @@ fn no_replica_error(node: &str, run: &str, found: Option<(String, String)>, comm
 }
 
 /// The newest run on the node that belongs to this site's playbook. A node may have runs of several
-/// systems. Run ids sort by time.
+/// systems. `runs`: the oldest first.
 fn newest_run(
     mut runs: Vec<String>,
     node: &str,
     site: Option<&System>,
     mut system_of: impl FnMut(&str) -> Result<System, Fatal>,
 ) -> Result<String, Fatal> {
-    runs.sort();
     let site = site.filter(|s| s.playbook.is_some());
     let mut others = Vec::new();
     while let Some(run) = runs.pop() {

@@ -26,6 +26,7 @@
 mod chain;
 mod durable;
 mod index;
+mod order;
 mod read;
 mod replica;
 mod runs;
@@ -49,6 +50,7 @@ use crate::suggestion::{Hint, SuggestedCommand};
 use crate::trust;
 use chain::Chain;
 use durable::DurableWriter;
+use order::Counter;
 use rustix::fs::{FallocateFlags, FlockOperation};
 use rustix::io::Errno;
 use std::fs::{DirBuilder, File};
@@ -72,6 +74,9 @@ pub struct Journal {
     next: u64,
     /// Links the next record to those before it.
     chain: Chain,
+    counter: Counter,
+    /// This invocation has recorded the intent of a change.
+    has_intent: bool,
     disk: DurableWriter,
     /// Why no more records are written.
     broken: Option<String>,
@@ -107,6 +112,8 @@ impl Journal {
             len: 0,
             next: 1,
             chain: Chain::default(),
+            counter: Counter::new(state),
+            has_intent: false,
             disk,
             broken: None,
             note: None,
@@ -147,6 +154,8 @@ impl Journal {
             len: parsed.whole as u64,
             next: parsed.records.len() as u64 + 1,
             chain: Chain::of(&text[..parsed.whole]),
+            counter: Counter::new(state),
+            has_intent: false,
             disk,
             broken: None,
             note,
@@ -204,11 +213,18 @@ impl Journal {
         if let Some(why) = &self.broken {
             return Err(cannot_write(&path, &self.run, why));
         }
+        // Other runs may have changed the nodes while this one waited at a question. Now it has their locks.
+        if !self.has_intent && events.iter().any(|e| matches!(e, Event::StepIntent { .. } | Event::UndoIntent { .. })) {
+            self.has_intent = true;
+            self.counter.catch_up();
+        }
         let (mut records, mut lines, mut labels) = (Vec::new(), Vec::new(), Vec::new());
         let mut chain = self.chain.clone();
         for (seq, event) in (self.next..).zip(events) {
             let record = Record { seq, utc: now(), who: self.who.clone(), event };
-            let line = serde_json::to_vec(&record)
+            let line = self
+                .counter
+                .stamp(&record)
                 .map_err(|e| Fatal::new(Exit::Internal, format!("an event can't be written as JSON: {e}")))?;
             let (line, next) = chain.link(&line);
             chain = next;

@@ -14,6 +14,7 @@
 
 use super::chain::Chain;
 use super::durable::DurableWriter;
+use super::order::Counter;
 use super::{JOURNAL, Journal, PLAN, lock, read, state_dir};
 use crate::plan::Plan;
 use crate::planner;
@@ -219,7 +220,7 @@ impl Journal {
         let record = Record { seq: records.len() as u64 + 1, utc: super::now(), who: who.into(), event };
         let json_error =
             |e: serde_json::Error| Fatal::new(Exit::Internal, format!("the run can't be written as JSON: {e}"));
-        let line = serde_json::to_vec(&record).map_err(json_error)?;
+        let line = Counter::new(state).stamp(&record).map_err(json_error)?;
         let plan = serde_json::to_vec(&replica.plan).map_err(json_error)?;
         let text = [&lines[..], &Chain::of(lines).link(&line).0].concat();
         disk.replace_file(&path, &text, "copy").map_err(|e| write_error(&path, e))?;

@@ -8,11 +8,12 @@
 
 use super::index::Index;
 use super::summary::StoredSummary;
-use super::{PLAN, System, state_dir};
+use super::{PLAN, System, order, state_dir};
 use crate::plan::Procedure;
 use crate::problem::{Exit, Fatal};
 use crate::records::event::Verdict;
 use crate::trust;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -29,6 +30,10 @@ pub struct RunSummary {
     pub started: String,
     /// The time of the last record, in UTC.
     pub ended: String,
+    /// The places of these two records among those of all runs. Unlike the times, they do not depend on
+    /// the clock.
+    pub first_order: u64,
+    pub last_order: u64,
     /// The result of the last invocation. `None` if it has not ended or was interrupted.
     pub verdict: Option<Verdict>,
     /// The run can be resumed: it was interrupted or has unfinished steps.
@@ -67,7 +72,7 @@ pub fn runs(state: &Path) -> Result<Vec<RunSummary>, Fatal> {
     let later: Vec<Option<String>> = all.iter().map(|run| later_than(run, &node_names(&run.0), &changes)).collect();
     let mut all: Vec<RunSummary> =
         all.into_iter().zip(later).map(|((summary, _), later)| RunSummary { later, ..summary }).collect();
-    all.sort_by(|a, b| (&b.started, &b.id).cmp(&(&a.started, &a.id)));
+    all.sort_by(|a, b| (b.first_order, &b.id).cmp(&(a.first_order, &a.id)));
     Ok(all)
 }
 
@@ -118,25 +123,25 @@ pub fn later_run_touching(state: &Path, run_id: &str, nodes: &[String]) -> Resul
     Ok(own.and_then(|own| later_than(own, nodes, &last_touches(&all))))
 }
 
-/// A run with its changes: the time of the last one on each node. `None` if the run has no records.
-type Loaded = (RunSummary, Option<BTreeMap<String, String>>);
+/// A run with its changes: the order of the last one on each node. `None` if the run has no records.
+type Loaded = (RunSummary, Option<BTreeMap<String, u64>>);
 
-/// The last change of a node by a run: time, node, run.
-type Touch<'a> = (&'a str, &'a str, &'a RunSummary);
+/// The last change of a node by a run: order, node, run.
+type Touch<'a> = (u64, &'a str, &'a RunSummary);
 
 /// Returns the last change of each node by each run, newest first.
 fn last_touches(all: &[Loaded]) -> Vec<Touch<'_>> {
     let mut out: Vec<Touch> = Vec::new();
     for (run, changes) in all {
-        out.extend(changes.iter().flatten().map(|(node, utc)| (utc.as_str(), node.as_str(), run)));
+        out.extend(changes.iter().flatten().map(|(node, order)| (*order, node.as_str(), run)));
     }
-    out.sort_by(|a, b| b.0.cmp(a.0));
+    out.sort_by_key(|(order, ..)| Reverse(*order));
     out
 }
 
 fn later_than((own_run, own_changes): &Loaded, nodes: &[String], changes: &[Touch]) -> Option<String> {
     let own_changes = own_changes.as_ref()?;
-    let since = |node: &String| own_changes.get(node).unwrap_or(&own_run.started).as_str();
+    let since = |node: &String| own_changes.get(node).copied().unwrap_or(own_run.first_order);
     // A node that is not set up yet may run a service of its own. Its deactivation is what allows the
     // rollback of another node's setup.
     let makes_way = |run: &RunSummary, node: &String| {
@@ -144,12 +149,12 @@ fn later_than((own_run, own_changes): &Loaded, nodes: &[String], changes: &[Touc
             && run.procedure == Procedure::Deactivate
             && !own_changes.contains_key(node)
     };
-    let is_later = |(utc, other_node, run): &&Touch| {
+    let is_later = |(order, other_node, run): &&Touch| {
         let is_shared = |n: &String| own_run.system.shares(n, &run.system, other_node) && !makes_way(run, n);
-        run.id != own_run.id && nodes.iter().any(|n| *utc > since(n) && is_shared(n))
+        run.id != own_run.id && nodes.iter().any(|n| *order > since(n) && is_shared(n))
     };
     let first = nodes.iter().map(since).min()?;
-    changes.iter().take_while(|(utc, ..)| *utc > first).find(is_later).map(|(.., run)| run.id.clone())
+    changes.iter().take_while(|(order, ..)| *order > first).find(is_later).map(|(.., run)| run.id.clone())
 }
 
 /// Returns the newest failover of this system that has changed something.
@@ -168,7 +173,7 @@ fn newest_of(
     is_wanted: impl Fn(&RunSummary) -> bool,
 ) -> Result<Option<RunSummary>, Fatal> {
     let mut all = runs(state)?;
-    all.sort_by(|a, b| b.ended.cmp(&a.ended));
+    all.sort_by_key(|run| Reverse(run.last_order));
     // Whether a run belongs to the system is asked last, because it needs the site files.
     Ok(all.into_iter().find(|r| is_wanted(r) && !r.nodes.is_empty() && r.system.belongs_to(system)))
 }
@@ -200,7 +205,11 @@ fn load_all(state: &Path) -> Result<Vec<Loaded>, Fatal> {
 
 fn run_summary(id: String, stored: StoredSummary) -> Loaded {
     let time = |utc: &Option<String>| utc.clone().unwrap_or_else(|| time_from_id(&id));
+    let order_of_id = || order::of_time(&time_from_id(&id));
+    let (first_order, last_order) = stored.order.unwrap_or_else(|| (order_of_id(), order_of_id()));
     let summary = RunSummary {
+        first_order,
+        last_order,
         started: time(&stored.started),
         ended: time(&stored.ended),
         procedure: stored.procedure,
@@ -219,7 +228,10 @@ fn run_summary(id: String, stored: StoredSummary) -> Loaded {
 }
 
 fn unreadable(id: String, problem: String) -> RunSummary {
+    let order = order::of_time(&time_from_id(&id));
     RunSummary {
+        first_order: order,
+        last_order: order,
         procedure: Procedure::from(""),
         target: None,
         started: time_from_id(&id),

@@ -147,8 +147,7 @@ pub(super) fn no_such_run(state: &Path, run: &str) -> Fatal {
         .hint("`hawiz runs` lists them")
 }
 
-/// Returns a run id such as `20261122-131722-activate-xcatmn2-4f3a`. The time is UTC, so the ids
-/// sort by time.
+/// Returns a run id such as `20261122-131722-activate-xcatmn2-4f3a`. The time is UTC.
 pub fn new_run_id(procedure: &str, target: Option<&str>, now: chrono::DateTime<chrono::Utc>) -> String {
     let replace_special = |s: &str| -> String {
         s.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).take(60).collect()

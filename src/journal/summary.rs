@@ -7,7 +7,7 @@
 //! A control host keeps thousands of runs. `status`, `runs` and `min-interval` need a few facts about
 //! each of them and must not read every journal.
 
-use super::{JOURNAL, read};
+use super::{JOURNAL, order, read};
 use crate::plan::{Node, Plan, Procedure, SourceFile};
 use crate::problem::Fatal;
 use crate::records::event::{Event, Record, Verdict};
@@ -20,7 +20,7 @@ use std::path::Path;
 
 const SUMMARY: &str = "summary.json";
 /// Changes with the meaning of a field below.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 
 /// The facts about a run that a list of runs needs. The times are those of records, in UTC.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -33,11 +33,13 @@ pub(super) struct StoredSummary {
     /// `None` if the run has no records.
     pub started: Option<String>,
     pub ended: Option<String>,
+    /// The [`order`] of the first and of the last record.
+    pub order: Option<(u64, u64)>,
     pub verdict: Option<Verdict>,
     pub open: bool,
     pub undoable: bool,
-    /// The nodes on which the run started a change, in order, each with the time of the last one.
-    pub changes: Vec<(String, String)>,
+    /// The nodes on which the run started a change, in order, each with the [`order`] of the last one.
+    pub changes: Vec<(String, u64)>,
 }
 
 /// A summary with everything that tells whether it still counts.
@@ -91,7 +93,8 @@ pub(super) fn load(dir: &Path, run: &str) -> Result<StoredSummary, Fatal> {
     }
     let plan = read::plan(dir, run)?;
     let text = read::text(&dir.join(JOURNAL), run)?;
-    let summary = summary(&plan, &read::records(&text, run)?.records);
+    let parsed = read::records(&text, run)?;
+    let summary = summary(&plan, &parsed.records, &order::of_lines(&text[..parsed.whole]));
     // A journal that has grown while it was read gets its summary later.
     if let Some(version) = version.filter(|version| version.bytes == text.len() as u64) {
         write(dir, version, &summary);
@@ -124,21 +127,14 @@ pub(super) fn replace_file(dir: &Path, name: &str, text: &[u8]) {
     }
 }
 
-/// Returns node and time of every started change. The times have the same format and zone, so they
-/// can be compared as text.
-fn node_changes(records: &[Record]) -> impl Iterator<Item = (&str, &str)> {
-    records.iter().filter_map(|r| match &r.event {
-        Event::StepIntent { node, .. } | Event::UndoIntent { node, .. } => Some((node.as_str(), r.utc.as_str())),
-        _ => None,
-    })
-}
-
-fn summary(plan: &Plan, records: &[Record]) -> StoredSummary {
-    let mut changes: Vec<(String, String)> = Vec::new();
-    for (node, utc) in node_changes(records) {
+/// `orders`: one for each record.
+fn summary(plan: &Plan, records: &[Record], orders: &[u64]) -> StoredSummary {
+    let mut changes: Vec<(String, u64)> = Vec::new();
+    for (record, order) in records.iter().zip(orders) {
+        let (Event::StepIntent { node, .. } | Event::UndoIntent { node, .. }) = &record.event else { continue };
         match changes.iter_mut().find(|(n, _)| n == node) {
-            Some((_, last)) => *last = utc.to_string(),
-            None => changes.push((node.to_string(), utc.to_string())),
+            Some((_, last)) => *last = *order,
+            None => changes.push((node.clone(), *order)),
         }
     }
     let (mut verdict, mut open) = (None, true);
@@ -165,6 +161,7 @@ fn summary(plan: &Plan, records: &[Record]) -> StoredSummary {
         nodes: plan.nodes.clone(),
         started: records.first().map(|r| r.utc.clone()),
         ended: records.last().map(|r| r.utc.clone()),
+        order: orders.first().copied().zip(orders.last().copied()),
         verdict,
         open,
         undoable: !history.steps_to_undo().is_empty() || history.undoing && history.finished.is_none(),

@@ -83,7 +83,7 @@ pub(crate) fn select(
     };
     let mut runs: Vec<&RunSummary> = all.iter().filter(is_of_site).collect();
     // By the last record: a resumed run is newer than one that was refused in between.
-    runs.sort_by(|a, b| b.ended.cmp(&a.ended));
+    runs.sort_by_key(|run| std::cmp::Reverse(run.last_order));
     if let Some(run) = runs.iter().find(|run| is_candidate(run)) {
         let newest = runs.first().filter(|newest| newest.id != run.id);
         // `hawiz activate || hawiz rollback` must undo that activation and not the one before it.

@@ -207,26 +207,78 @@ $5" >"$hz_own/$3/info" && hz_line "$hz_lib$hz_leader" >"$hz_own/$3/leader" || re
   hz_line "${6##* }
 $5
 $hz_z" >"$hz_own/station" || return
+  hz_number "$hz_state/lock/$3" || return
   hz_e=$hz_own/marker
   if [ ! -s "$hz_own/marker" ]; then hz_line "$2" >"$hz_own/marker" || return; hz_e=; fi
   if [ -e "$hz_own/broken" ] || [ -e "$hz_own/finished" ]; then rm -f "$hz_own/broken" "$hz_own/finished"; fi
-  hz_sync "$hz_own/marker" "$hz_own/station" "$hz_own" "$hz_state" "$hz_state/lock"
+  hz_sync "$hz_state/lock/$3/turn" "$hz_own/marker" "$hz_own/station" "$hz_own" "$hz_state" "$hz_state/lock"
   hz_line ours
   if [ -n "$hz_e" ]; then hz_later; fi
   if [ -s "$hz_own/plan" ]; then hz_line plan; fi
 }
-# Lists other runs that started a step here after this run's last one. If this run has none, after
-# its first visit here. All times are from the node's clock.
-hz_later() {
-  hz_y=$hz_own/marker
-  for hz_x in "$hz_own"/gen.*/*.go; do
-    if [ -e "$hz_x" ] && [ -n "$(find "$hz_x" -prune -size 0 -newer "$hz_y")" ]; then hz_y=$hz_x; fi
-  done
-  for hz_x in "$hz_state"/run.*; do
-    if [ "$hz_x" != "$hz_own" ] && [ -n "$(find "$hz_x"/gen.* -name '*.go' -size 0 -newer "$hz_y" 2>/dev/null)" ]; then
-      hz_line "later ${hz_x##*/run.}"
+# Sets hz_t to the turn of a generation. False if it has none.
+hz_turn() { # generation
+  hz_t=
+  { read -r hz_t <"$1/turn"; } 2>/dev/null
+  case $hz_t in '' | *[!0-9]*) return 1 ;; esac
+}
+# Gives the new generation the highest turn, and sets hz_m to it. Turns order the generations without a
+# clock. Older versions of hawiz write none: what they have left since the last turn shares the next one.
+hz_number() { # generation
+  hz_m=0 hz_y=$1
+  set --
+  for hz_x in "$hz_state"/run.*/gen.*; do
+    if hz_turn "$hz_x"; then
+      [ "$hz_t" -le "$hz_m" ] || hz_m=$hz_t
+    elif [ -d "$hz_x" ]; then
+      set -- "$@" "$hz_x/turn"
     fi
   done
+  if [ "$#" -gt 0 ]; then
+    hz_m=$((hz_m + 1))
+    # The record of an old run may be removed at this moment.
+    for hz_x; do hz_line "$hz_m" >"$hz_x"; done 2>/dev/null
+    hz_sync "$@"
+  fi
+  hz_m=$((hz_m + 1))
+  hz_line "$hz_m" >"$hz_y/turn"
+}
+hz_stepped() { # generation: true if a step was started in it
+  for hz_a in "$1"/*.go; do
+    if [ -e "$hz_a" ] && [ ! -s "$hz_a" ]; then return 0; fi
+  done
+  return 1
+}
+# Lists other runs that started a step here after this run's last one. If this run has none, after
+# its first visit here. Within one turn only the times of the files can tell.
+hz_later() {
+  hz_y=$hz_own/marker hz_z=0
+  for hz_x in "$hz_own"/gen.*; do
+    hz_turn "$hz_x" || continue
+    [ "$hz_t" -ge "$hz_m" ] || hz_m=$hz_t
+    if [ "$hz_t" -gt "$hz_z" ] && hz_stepped "$hz_x"; then hz_z=$hz_t; fi
+  done
+  [ "$hz_z" = 0 ] || hz_m=$hz_z
+  for hz_d in "$hz_state"/run.*; do
+    [ "$hz_d" != "$hz_own" ] || continue
+    for hz_x in "$hz_d"/gen.*; do
+      if hz_turn "$hz_x" && [ "$hz_t" -lt "$hz_m" ]; then continue; fi
+      if hz_stepped "$hz_x" && { [ "$hz_t" != "$hz_m" ] || hz_newer "$hz_x"; }; then
+        hz_line "later ${hz_d##*/run.}"
+        break
+      fi
+    done
+  done
+}
+# True if a step of the generation is newer than this run's last one. hz_y keeps that one.
+hz_newer() { # generation
+  if [ "$hz_z" != 0 ]; then
+    hz_z=0
+    for hz_a in "$hz_own"/gen.*/*.go; do
+      if [ -e "$hz_a" ] && [ -n "$(find "$hz_a" -prune -size 0 -newer "$hz_y")" ]; then hz_y=$hz_a; fi
+    done
+  fi
+  [ -n "$(find "$1" -name '*.go' -size 0 -newer "$hz_y" 2>/dev/null)" ]
 }
 hz_lock() { # seq run marker generation id description control-hosts
   hz_begin "$1"

@@ -193,7 +193,7 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
     ) -> Result<ClaimStatus, Unreachable> {
         self.session(node)?.end_claim(run, name, grace)
     }
-    /// Lists the runs of which the node has a replica.
+    /// Lists the runs of which the node has a replica, the oldest first.
     pub fn replicated_runs(&mut self, node: &str) -> Result<Vec<String>, Unreachable> {
         self.replicated_runs_on(&[node.to_string()]).pop().expect("one node was asked")
     }

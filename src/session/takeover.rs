@@ -137,13 +137,17 @@ impl NodeSession {
         Ok(stream::parse_claim_status(&answer))
     }
 
-    /// Lists the runs of which the node has a replica.
+    /// Lists the runs of which the node has a replica, the oldest first.
     pub fn replicated_runs(&mut self) -> Result<Vec<String>, Unreachable> {
         let answer = self.call_takeover("hz_copies", &[], REQUEST_TIMEOUT).map_err(self.connector.link_lost_error())?;
         if let Some(dir) = answer.lines().find_map(|l| l.strip_prefix("denied ")) {
             return Err(self.connector.link_lost_error()(denied(dir)));
         }
-        Ok(answer.lines().map(String::from).collect())
+        // A run without a turn was made by an older version, after all that have one.
+        let runs = answer.lines().filter_map(|line| line.split_once(' '));
+        let mut runs: Vec<(u64, &str)> = runs.map(|(turn, run)| (turn.parse().unwrap_or(u64::MAX), run)).collect();
+        runs.sort_unstable();
+        Ok(runs.into_iter().map(|(_, run)| run.to_string()).collect())
     }
 
     /// Fetches the replica of a run. Returns `None` if the run has never locked the node.

@@ -80,12 +80,18 @@ hz_break() { # seq words
   fi
   hz_end "$1" 0
 }
-# Lists the runs that have a replica here.
+# Lists the runs that have a replica here, each after the turn of its first visit, or after `-`.
 hz_copies() { # seq
   hz_begin "$1"
+  hz_generation
   for hz_d in "$hz_state"/run.*; do
     if [ -f "$hz_d/plan" ]; then
-      hz_line "${hz_d##*/run.}"
+      hz_m=-
+      if [ "$hz_r" = "${hz_d##*/run.}" ] && hz_turn "$hz_g"; then hz_m=$hz_t; fi
+      for hz_x in "$hz_d"/gen.*; do
+        if hz_turn "$hz_x" && { [ "$hz_m" = - ] || [ "$hz_t" -lt "$hz_m" ]; }; then hz_m=$hz_t; fi
+      done
+      hz_line "$hz_m ${hz_d##*/run.}"
     elif [ -d "$hz_d" ] && [ ! -x "$hz_d" ]; then
       hz_line "denied $hz_d"
     fi

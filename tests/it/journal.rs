@@ -399,6 +399,34 @@ fn a_later_run_that_touched_a_node_is_found() {
 }
 
 #[test]
+fn runs_keep_their_order_when_the_clock_is_set_back() {
+    let dir = Dir::new();
+    let state = dir.state();
+    let ahead = |year: &str| {
+        let long = Event::Noted { text: "x".repeat(10_000) };
+        lines(&recorded(vec![started(), intent("a", 1), long])).replace("2026-11-22T", &format!("{year}-11-22T"))
+    };
+    let later = |run: &str| later_run_touching(&state, run, &["a".to_string()]);
+    let begin = |run: &str| {
+        let mut journal = Journal::create(&state, &plan(), run, WHO).expect("it can be written");
+        journal.append(started()).expect("it can be written");
+        journal
+    };
+    // A version without a counter, while the clock was ahead. It was killed within a record.
+    write_run(&state, "z-old", &plan(), &(ahead("2126") + "{\"seq\":4"));
+    let mut waiting = begin("y-waiting");
+    begin("x-new").append(intent("a", 1)).expect("it can be written");
+    let ids: Vec<String> = runs(&state).into_iter().map(|run| run.id).collect();
+    assert_eq!(ids, ["x-new", "y-waiting", "z-old"]);
+    assert_eq!((later("z-old").as_deref(), later("x-new")), (Some("x-new"), None));
+    // The change counts, not the start.
+    waiting.append(intent("a", 1)).expect("it can be written");
+    assert_eq!((later("x-new").as_deref(), later("y-waiting")), (Some("y-waiting"), None));
+    write_run(&state, "w-old", &plan(), &ahead("2127"));
+    assert_eq!(later("y-waiting").as_deref(), Some("w-old"));
+}
+
+#[test]
 fn a_list_of_many_runs_follows_each_change_of_their_journals() {
     let dir = Dir::new();
     let state = dir.state();

@@ -3,6 +3,7 @@
 use crate::test_node::*;
 use hawiz::journal::RunFiles;
 use hawiz::node_client::{ClaimStatus, LockResult, NodeClient, Refusal, StartResult, StepProgress};
+use hawiz::records::claim::Claim;
 use hawiz::records::system_record::SystemRecord;
 use hawiz::session::{LeftoverClaim, claim_name};
 use rustix::process::{Signal, kill_process};
@@ -307,5 +308,69 @@ fn after_the_lock_was_broken_the_old_holder_adds_nothing_to_any_copy() {
             w.shell
         );
         assert_eq!(copied(w), kept, "{}", w.shell);
+    });
+}
+
+/// Locks the node for a run, starts a step if it has a name, and unlocks. Returns the later runs.
+fn visit(w: &TestNode, name: &str, step: &str) -> Vec<String> {
+    let mut fleet = w.fleet();
+    let boot = fleet.greet("n").expect("a session").boot;
+    assert_eq!(fleet.lock("n", name, "m", "me"), Ok(LockResult::Ours), "{}", w.shell);
+    let later = fleet.later_runs("n");
+    if !step.is_empty() {
+        run(&mut fleet, &Claim { run: name.into(), ..claim(&boot, step, 1) }, &sent("true"));
+    }
+    fleet.unlock("n", name).expect("a session");
+    fs::write(w.state().join(format!("run.{name}/plan")), "").expect("ours");
+    later
+}
+
+/// Makes the files of a run look as if the node's clock had been ahead.
+fn written_ahead(w: &TestNode, name: &str, hours: u64) {
+    let time = std::time::SystemTime::now() + Duration::from_secs(hours * 3600);
+    let folder = w.state().join(format!("run.{name}"));
+    for path in w.snapshot().into_iter().filter(|path| path.starts_with(&folder)) {
+        fs::File::open(path).and_then(|file| file.set_modified(time)).expect("ours");
+    }
+}
+
+#[test]
+fn the_order_of_runs_on_a_node_does_not_depend_on_its_clock() {
+    for_each_shell(|w| {
+        visit(w, "z", "one");
+        written_ahead(w, "z", 1);
+        visit(w, "y", "one");
+        visit(w, "x", "");
+        assert_eq!(visit(w, "y", ""), [""; 0], "{}", w.shell);
+        assert_eq!(visit(w, "z", ""), ["y"], "{}", w.shell);
+        assert_eq!(visit(w, "x", ""), [""; 0], "{}", w.shell);
+        visit(w, "y", "two");
+        assert_eq!(visit(w, "x", ""), ["y"], "{}", w.shell);
+        assert_eq!(w.fleet().replicated_runs("n").expect("a session"), ["z", "y", "x"], "{}", w.shell);
+    });
+}
+
+#[test]
+fn runs_of_versions_without_turns_keep_their_order() {
+    for_each_shell(|w| {
+        let by_older_version = |name: &str, hours: u64| {
+            visit(w, name, "one");
+            written_ahead(w, name, hours);
+        };
+        let remove_turns = |below: &str| {
+            let turns = files(w, "turn").into_iter().filter(|path| path.starts_with(w.state().join(below)));
+            turns.for_each(|path| fs::remove_file(path).expect("ours"));
+        };
+        by_older_version("a", 1);
+        by_older_version("b", 2);
+        remove_turns("");
+        assert_eq!(visit(w, "a", ""), ["b"], "{}", w.shell);
+        assert_eq!(visit(w, "b", ""), [""; 0], "{}", w.shell);
+        visit(w, "c", "one");
+        assert_eq!(visit(w, "c", ""), [""; 0], "{}", w.shell);
+        // Another control host still has the older version.
+        by_older_version("d", 0);
+        remove_turns("run.d");
+        assert_eq!(visit(w, "c", ""), ["d"], "{}", w.shell);
     });
 }
