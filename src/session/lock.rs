@@ -49,9 +49,17 @@ pub struct BrokenLock {
 }
 
 impl NodeSession {
+    /// The usual state directory as a word, if its lock counts besides that of the node's own one. `here` is
+    /// no node: a run that has locked this machine as a node does not keep others from working on it.
+    fn usual_state_word(&self) -> Vec<u8> {
+        let node = &self.connector.node;
+        let counts = node.state.is_some() && node.name != "here";
+        crate::shell::quote(if counts { self.usual_state.as_bytes() } else { b"" })
+    }
+
     /// Asks the node for the state of its lock.
     pub fn lock_state(&mut self) -> Lock {
-        let answer = match self.call_retrying("hz_who", &[], REQUEST_TIMEOUT) {
+        let answer = match self.call_retrying("hz_who", &[&self.usual_state_word()], REQUEST_TIMEOUT) {
             Ok(answer) => answer,
             Err(LinkLost(why)) => return Lock { unknown: Some(why), silent: true, ..Lock::default() },
         };
@@ -77,13 +85,14 @@ impl NodeSession {
         let marker = crate::shell::quote(marker.as_bytes());
         let identity = random_hex(16);
         let run = slug(run);
-        let args: [&[u8]; 6] = [
+        let args: [&[u8]; 7] = [
             run.as_bytes(),
             &marker,
             generation.as_bytes(),
             identity.as_bytes(),
             &text_word(description.as_bytes()),
             &control_hosts,
+            &self.usual_state_word(),
         ];
         // If the answer is lost, the lock may still have been taken. Then it has to be released.
         self.held_lock = Some(HeldLock { run: run.clone(), generation: generation.clone(), released: true });

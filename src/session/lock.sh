@@ -135,6 +135,13 @@ hz_barred() { # run control-hosts
     return 1
   fi
 }
+# Prints the holder of the lock in the usual folder, if the site file names another one. The login
+# may not be able to write there, so that lock is only read. False if it is free, or this run's.
+hz_usual() { # folder run
+  if [ -z "$1" ] || [ ! -d "$1/lock" ] || [ "$1" -ef "$hz_state" ]; then return 1; fi
+  (hz_state=$1 && hz_generation && [ "$hz_r" != "${2:--}" ] && hz_line "run $hz_r
+held $hz_w (its lock is in $1; only a site file without \`state\` can unlock it)")
+}
 hz_sync() {
   sync "$@" 2>/dev/null || sync
 }
@@ -280,11 +287,13 @@ hz_newer() { # generation
   fi
   [ -n "$(find "$1" -name '*.go' -size 0 -newer "$hz_y" 2>/dev/null)" ]
 }
-hz_lock() { # seq run marker generation id description control-hosts
+hz_lock() { # seq run marker generation id description control-hosts usual-folder
   hz_begin "$1"
   hz_no=$hz_why
   if hz_closed; then
     hz_line "closed $hz_v"
+  elif hz_usual "$8" "$2"; then
+    :
   elif [ -z "$hz_no" ] && hz_x=$(hz_take "$2" "$3" "$4" "$5" "$6" "$7" 2>&1); then
     hz_line "$hz_x"
     hz_gen=$hz_state/lock/$4
@@ -313,9 +322,15 @@ hz_release() { # directory for the record
   hz_x=${hz_g##*/}
   mv "$hz_g" "$1/gen.$hz_x" && rmdir "$hz_state/lock"
 }
-hz_who() { # seq
+hz_who() { # seq usual-folder
   hz_begin "$1"
-  if hz_closed; then hz_line "closed $hz_v"; elif hz_generation; then hz_line "run $hz_r" && hz_line "held $hz_w"; fi
+  if hz_closed; then
+    hz_line "closed $hz_v"
+  elif hz_generation; then
+    hz_line "run $hz_r" && hz_line "held $hz_w"
+  else
+    hz_usual "$2" ''
+  fi
   for hz_d in "$hz_state"/run.*/broken; do
     { IFS= read -r hz_x <"$hz_d" && hz_d=${hz_d%/broken} && hz_line "broken ${hz_d##*/run.} $hz_x"; } 2>/dev/null
   done

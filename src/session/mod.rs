@@ -221,6 +221,11 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
         self.sessions.iter_mut().for_each(|s| s.connector.tmpfs = accepted);
         self
     }
+    /// Looks for the locks of other sites in this folder and not in [`DEFAULT_STATE_DIR`]. For tests.
+    pub fn with_usual_state(mut self, folder: &str) -> Self {
+        self.sessions.iter_mut().for_each(|s| s.usual_state = folder.into());
+        self
+    }
     fn node_index(&self, node: &str) -> Option<usize> {
         self.sessions.iter().position(|s| s.connector.node.name == node)
     }

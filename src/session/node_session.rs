@@ -6,7 +6,7 @@
 //! A session does not know of other nodes, so that several can be used in parallel.
 
 use super::bounded_buffer::HeadAndTail;
-use super::connect::{ConnectResult, Connector, REQUEST_TIMEOUT};
+use super::connect::{ConnectResult, Connector, DEFAULT_STATE_DIR, REQUEST_TIMEOUT};
 use super::lock::HeldLock;
 use super::look_ahead::send_ahead;
 use super::prelude::{self, printf_word};
@@ -47,6 +47,8 @@ pub struct NodeSession {
     pub connector: Connector,
     /// The limit for the stored output of a step, in bytes per stream.
     pub output_limit: usize,
+    /// The state directory of a node for which the site file names none.
+    pub(super) usual_state: String,
     /// A connection that is being opened in the background: its result, and when it was ready.
     pub(super) pending_connect: Option<Receiver<(ConnectResult, Duration)>>,
     /// The result of `pending_connect`, if it was there before it was needed.
@@ -132,6 +134,7 @@ impl NodeSession {
         NodeSession {
             connector,
             output_limit: STEP_CAP,
+            usual_state: DEFAULT_STATE_DIR.into(),
             pending_connect: None,
             finished_connect: None,
             max_wait: None,

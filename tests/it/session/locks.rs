@@ -374,3 +374,24 @@ fn runs_of_versions_without_turns_keep_their_order() {
         assert_eq!(visit(w, "c", ""), ["d"], "{}", w.shell);
     });
 }
+
+#[test]
+fn a_run_with_its_own_state_folder_respects_the_lock_in_the_usual_one() {
+    for_each_shell(|w| {
+        let (mut first, _) = w.locked();
+        let usual = w.state().display().to_string();
+        let fleet = |name: &str| {
+            let state = Some(w.dir.join(name).display().to_string());
+            let node = hawiz::plan::Node { name: name.into(), state, ..w.node() };
+            hawiz::session::Fleet::new(vec![node], w.dir.clone()).allows_tmpfs(true).with_usual_state(&usual)
+        };
+        let Ok(LockResult::Held(who)) = fleet("own").lock("own", "other", "m", "you") else { panic!("{}", w.shell) };
+        assert!(who.starts_with("me@here, pid 1, run r,") && who.contains(&usual), "{}: {who}", w.shell);
+        assert_eq!(fleet("own").lock_state(&["own".into()])[0].run.as_deref(), Some("r"), "{}", w.shell);
+        // Two nodes of one run may be on one machine, and a control host may be a node of another run.
+        assert_eq!(fleet("second").lock("second", "r", "m", "me"), Ok(LockResult::Ours), "{}", w.shell);
+        assert_eq!(fleet("here").lock("here", "other", "m", "you"), Ok(LockResult::Ours), "{}", w.shell);
+        first.unlock("n", "r").expect("a session");
+        assert_eq!(fleet("own").lock("own", "other", "m", "you"), Ok(LockResult::Ours), "{}", w.shell);
+    });
+}
