@@ -32,7 +32,7 @@ const IMPORTS: [(&str, &str); 30] = [
     ("translate", "plan planner playbook records shell"),
     ("journal", "digest plan planner problem records suggestion trust"),
     ("ui", "catalog escape plan records shell"),
-    ("session", "escape journal node_client plan records shell transport"),
+    ("session", "escape journal mask node_client plan records secrets shell transport"),
     ("prompt", "digest escape plan playbook question records shell signal site ui"),
     ("engine", "catalog mask node_client plan problem question records shell signal spelling suggestion"),
     ("console", "cli escape problem suggestion ui"),

@@ -7,7 +7,7 @@ use super::nodes::devices::{self, Devices};
 use super::{run, status};
 use crate::cli::{FailoverArgs, GlobalArgs, InputArgs, RunArgs};
 use crate::console::{CommandResult, color_mode, is_interactive, output_format, print, verbosity, warn};
-use crate::engine::inspect::{self, Inspection};
+use crate::engine::inspect::Inspection;
 use crate::engine::{self, FirstAnswers};
 use crate::journal::{self, System};
 use crate::load::{self, LoadedFiles, LoadedPlan};
@@ -23,7 +23,7 @@ use crate::records::redundancy;
 use crate::runner::LIVENESS_TIMEOUT;
 use crate::runner::fleet::connect_fleet;
 use crate::runner::login_prompts::{LoginPrompter, answers_from_environment, terminal_prompter};
-use crate::runner::readiness::reachable_nodes;
+use crate::runner::readiness::{self, reachable_nodes};
 use crate::runner::reading::Reading;
 use crate::session::{AnswerLimit, Fleet, SlowLogin};
 use crate::suggestion::{Hint, SuggestedCommand};
@@ -73,7 +73,7 @@ impl Contact {
             event.into_iter().for_each(show);
         }
         wait.end().into_iter().for_each(show);
-        inspect::inspect(plan, fleet, true)
+        readiness::inspect(plan, fleet, true)
     }
 }
 

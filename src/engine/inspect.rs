@@ -8,6 +8,7 @@
 
 mod first_questions;
 
+use crate::mask::Masker;
 use crate::node_client::{LookCall, LookReply, NodeClient};
 use crate::plan::{
     Check, Location, Look, LookAnswer, LookPurpose, OnFailure, Plan, PreflightSet, Proof, Step, StepKind,
@@ -84,6 +85,15 @@ pub struct InspectOptions<'a> {
     /// The run-time values that the run has learnt.
     pub values: BTreeMap<String, Value>,
     pub on_node: OnNode<'a>,
+    /// For all that the nodes print. The captured values keep their real bytes.
+    pub masker: Masker,
+}
+
+impl Default for InspectOptions<'_> {
+    fn default() -> Self {
+        let (values, masker) = Default::default();
+        InspectOptions { proofs: false, all_nodes: false, values, on_node: &|_, _| {}, masker }
+    }
 }
 
 /// Takes the looks of a plan. `proofs`: those of the peers, too.
@@ -98,14 +108,14 @@ pub fn inspect_remaining(
     proofs: bool,
     values: BTreeMap<String, Value>,
 ) -> Inspection {
-    inspect_with(plan, client, InspectOptions { proofs, all_nodes: false, values, on_node: &|_, _| {} })
+    inspect_with(plan, client, InspectOptions { proofs, values, ..InspectOptions::default() })
 }
 
 pub fn inspect_with(plan: &Plan, client: &mut dyn NodeClient, options: InspectOptions) -> Inspection {
-    let InspectOptions { proofs, all_nodes, values, on_node } = options;
+    let InspectOptions { proofs, all_nodes, values, on_node, masker } = options;
     let out = Inspection { values, ..Inspection::default() };
     let (early, known) = (plan.preflight_set(), KnownAnswers::default());
-    let mut s = Inspector { plan, client, out, known, early, dirty: false, behind: false, touched: false };
+    let mut s = Inspector { plan, client, masker, out, known, early, dirty: false, behind: false, touched: false };
     s.ask_first(&plan.inspected_nodes(proofs, all_nodes), proofs, on_node);
     if proofs {
         s.proofs();
@@ -113,6 +123,11 @@ pub fn inspect_with(plan: &Plan, client: &mut dyn NodeClient, options: InspectOp
     plan.stages.iter().for_each(|stage| s.stage(stage));
     s.guards();
     s.out
+}
+
+fn masked(reply: &LookReply, masker: &Masker) -> LookReply {
+    let mask = |value: &Value| Value(masker.mask_bytes(&value.0));
+    LookReply { out: mask(&reply.out), err: mask(&reply.err), code: reply.code, problem: reply.problem.clone() }
 }
 
 impl GuardContext for Inspector<'_> {
@@ -138,6 +153,7 @@ impl GuardContext for Inspector<'_> {
 struct Inspector<'a> {
     plan: &'a Plan,
     client: &'a mut dyn NodeClient,
+    masker: Masker,
     out: Inspection,
     known: KnownAnswers,
     /// Checks that can refuse although a change would have been made before them.
@@ -172,9 +188,10 @@ impl Inspector<'_> {
     /// again.
     fn ask_first(&mut self, nodes: &[String], proofs: bool, on_node: OnNode) {
         let (plan, questions) = (self.plan, questions(self.plan, nodes, proofs, &self.out.values));
+        let masker = &self.masker;
         let on_answer = |at: usize, answers: &_| {
             let asked = &questions[at];
-            on_node(&asked.node, &node_state(plan, asked, answers));
+            on_node(&asked.node, &node_state(plan, asked, answers, masker));
         };
         let answers = self.client.ask_nodes(&questions, &on_answer);
         for (asked, answers) in questions.into_iter().zip(answers) {
@@ -235,7 +252,7 @@ impl Inspector<'_> {
             LookReply { problem, ..LookReply::default() }
         });
         let output = reply.out.clone();
-        let (result, look_taken) = request.into_result(reply, output);
+        let (result, look_taken) = request.into_result(masked(&reply, &self.masker), output);
         self.out.looks.push(look_taken);
         result
     }
@@ -287,7 +304,7 @@ impl Inspector<'_> {
         let proof = self.plan.standby.iter().find(|p| p.node == node)?;
         let (prefer, title) = proof.steps.iter().find_map(|s| Some((s.prefer?, s.title.render())))?;
         let (_, result) = results.iter().find(|(of, _)| *of == title)?;
-        let printed = result.as_ref()?.output.to_display();
+        let printed = result.as_ref()?.reply.out.to_display();
         Some(Rank { prefer, title, value: printed.lines().next().unwrap_or_default().to_string() })
     }
 
@@ -427,7 +444,7 @@ impl Inspector<'_> {
             nodes.push(node);
         }
         for (node, result) in nodes.into_iter().zip(self.look_all(requests)) {
-            let Some(LookResult { answer, reply, .. }) = result else { continue };
+            let Some(LookResult { answer, reply, output, .. }) = result else { continue };
             if step.show && !reply.out.is_empty() {
                 // Shown in full, as in a run.
                 let of_it = |l: &&mut LookTaken| l.step == step.instance && l.node == node;
@@ -436,9 +453,9 @@ impl Inspector<'_> {
                 }
             }
             answers.push((node.clone(), answer));
-            outputs.push(reply.out.clone());
+            outputs.push(output.clone());
             if answer == LookAnswer::Yes && !self.dirty {
-                self.capture(step, check, &reply, &node);
+                self.capture(step, check, &output, &node);
             }
         }
         let all = check.looks.len();
@@ -477,12 +494,12 @@ impl Inspector<'_> {
         }
     }
 
-    fn capture(&mut self, step: &Step, check: &Check, reply: &LookReply, node: &str) {
+    fn capture(&mut self, step: &Step, check: &Check, output: &Value, node: &str) {
         if let Some(role) = &check.role {
             self.out.values.entry(role.clone()).or_insert_with(|| node.into());
         }
         let several = check.looks.len() > 1 && check.role.is_none();
-        let words = crate::captured_values(step, &reply.out, several.then_some(node)).unwrap_or_default();
+        let words = crate::captured_values(step, output, several.then_some(node)).unwrap_or_default();
         self.out.values.extend(words.into_iter().filter(|(_, value)| !value.is_empty()));
     }
 }

@@ -20,6 +20,7 @@ use crate::console::{color_mode, output_format, verbosity, warn};
 use crate::engine::{Engine, EngineParts, EventSink, RunOptions, RunResult};
 use crate::journal::Journal;
 use crate::load::language;
+use crate::mask::Masker;
 use crate::node_client::NodeClient;
 use crate::plan::{OnFailure, Plan, Step, StepKind};
 use crate::problem::{Exit, Fatal, did_you_mean};
@@ -121,6 +122,7 @@ impl PreparedRun {
         // The sessions open while the operator reads and answers.
         fleet.preconnect(&plan.required_nodes(true));
         let secrets = secret_values::load(&plan, folders.site, operator.as_ref())?;
+        fleet.mask_secrets(Masker::new(secrets.values().map(|value| &value.0)));
         let answer = answer.clone();
         let actor = Actor::current().to_string();
         Ok(PreparedRun { plan, screen, operator, signals, fleet, answer, secrets, overrides, actor })

@@ -3,7 +3,7 @@
 use super::fleet::connect_fleet;
 use super::login_prompts::{LoginPrompter, answers_from_environment};
 use crate::cli::GlobalArgs;
-use crate::engine::inspect::Inspection;
+use crate::engine::inspect::{InspectOptions, Inspection, inspect_with};
 use crate::journal;
 use crate::load::LoadedPlan;
 use crate::node_client::{NodeClient, closed};
@@ -11,7 +11,9 @@ use crate::plan::{Location, Plan, Procedure};
 use crate::problem::Fatal;
 use crate::records::active_node;
 use crate::records::event::PeerStatus;
+use crate::secrets::environment_masker;
 use crate::session::{Fleet, Lock};
+use crate::shell::Value;
 use crate::suggestion::SuggestedCommand;
 use crate::ui::Observations;
 
@@ -19,6 +21,11 @@ use crate::ui::Observations;
 pub(crate) fn read_only_fleet(common: &GlobalArgs, loaded: &LoadedPlan) -> Result<Fleet<LoginPrompter>, Fatal> {
     let state_dir = journal::state_dir(common.state_dir.as_deref())?;
     Ok(connect_fleet(&loaded.plan, &loaded.site_folder, &state_dir, answers_from_environment()))
+}
+
+/// Inspects a plan for a command that waits for its nodes like a run.
+pub(crate) fn inspect(plan: &Plan, fleet: &mut dyn NodeClient, proofs: bool) -> Inspection {
+    inspect_with(plan, fleet, InspectOptions { proofs, masker: environment_masker(), ..InspectOptions::default() })
 }
 
 /// The results of an inspection, as the views need them.
@@ -33,6 +40,11 @@ pub(crate) fn observations(inspection: &Inspection, fleet: &mut dyn NodeClient, 
     observations.unrecorded = inspection.unrecorded.clone();
     observations.awaited = inspection.awaited.clone();
     observations.values = inspection.values.clone();
+    let masker = environment_masker();
+    // Node names come from the plan.
+    for value in observations.values.values_mut().filter(|value| plan.node(&value.to_display()).is_none()) {
+        *value = Value(masker.mask_bytes(&value.0));
+    }
     for (node, status) in &inspection.proof {
         observations.proofs.insert(node.clone(), (status.clone(), Some(now)));
     }

@@ -10,6 +10,7 @@ use crate::node_client::{Greeting, NodeAnswers, NodeClient, NodeQuestions, Unrea
 use crate::plan::{Node, Plan};
 use crate::problem::{Exit, Fatal};
 use crate::records::event::PeerStatus;
+use crate::secrets::environment_masker;
 use crate::session::{AnswerLimit, SlowLogin};
 use crate::shell::Value;
 use crate::ui::waiting::WaitingView;
@@ -70,7 +71,8 @@ impl Reading {
         nodes.retain(|node| node != "here");
         let view = self.view(nodes);
         let on_node = |node: &str, state: &NodeState| self.show(&view, node, state);
-        let options = InspectOptions { proofs, all_nodes: true, values, on_node: &on_node };
+        let options =
+            InspectOptions { proofs, all_nodes: true, values, on_node: &on_node, masker: environment_masker() };
         let inspection = inspect_with(plan, fleet, options);
         view.finish();
         inspection

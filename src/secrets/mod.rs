@@ -24,7 +24,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 /// A shorter secret would mask too much of the output.
-const MIN_LENGTH: usize = 4;
+pub const MIN_LENGTH: usize = 4;
 /// The deadline for the site's command. It may wait for the operator to unlock a key.
 const DEADLINE: Duration = Duration::from_secs(120);
 
@@ -64,6 +64,13 @@ pub unsafe fn take() {
 pub fn env(name: &str) -> Option<OsString> {
     let taken = GIVEN.get().and_then(|all| all.iter().find(|(n, _)| n == name));
     taken.map(|(_, value)| value.clone()).or_else(|| std::env::var_os(name))
+}
+
+/// Masks the secrets in the environment. Every command has them without a question and without starting a
+/// program.
+pub fn environment_masker() -> Masker {
+    let values = GIVEN.get().into_iter().flatten().map(|(_, value)| value.as_bytes());
+    Masker::new(values.filter(|value| value.len() >= MIN_LENGTH))
 }
 
 /// The source of a secret.

@@ -6,6 +6,7 @@
 //! Sessions are also opened ahead of time, by background threads, so this part needs nothing else
 //! of a node.
 
+use super::known_secrets::KnownSecrets;
 use super::privilege::Become;
 use super::protocol::{Link, LinkLost, random_hex};
 use crate::node_client::{Greeting, StateDirProblem, Unreachable};
@@ -25,6 +26,7 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Connector {
     pub node: Node,
     pub connections: Arc<Connections>,
+    pub secrets: KnownSecrets,
     /// Whether claims on a tmpfs are accepted.
     pub tmpfs: bool,
     /// The session is opened ahead of time for a step, and gets the functions for it at once.
@@ -102,7 +104,7 @@ impl Connector {
     fn open_link(&self, hello: &str, root: Option<(Become, Option<&str>)>) -> Result<Link, ConnectError> {
         let mut pause = Duration::from_millis(100);
         for _ in 0..5 {
-            match Link::open(&self.node, &self.connections, hello, root) {
+            match Link::open(&self.node, &self.connections, &self.secrets, hello, root) {
                 Err(error) if error.busy => {
                     let fraction = u32::from_str_radix(&random_hex(1), 16).unwrap_or_default();
                     std::thread::sleep(pause + pause * fraction / 256);
@@ -111,7 +113,7 @@ impl Connector {
                 result => return result,
             }
         }
-        Link::open(&self.node, &self.connections, hello, root)
+        Link::open(&self.node, &self.connections, &self.secrets, hello, root)
     }
     /// Explains a session that did not start, if becoming root was the reason.
     fn privilege_error(&self, root: Option<(Become, Option<&str>)>, link: &Link, lost: LinkLost) -> ConnectError {

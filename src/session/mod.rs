@@ -31,6 +31,7 @@ mod beside;
 mod bounded_buffer;
 mod client;
 mod connect;
+mod known_secrets;
 mod liveness;
 mod lock;
 mod look_ahead;
@@ -51,11 +52,14 @@ mod waiting;
 mod watcher;
 
 use crate::journal::RunFiles;
+use crate::mask::Masker;
 use crate::node_client::{ClaimStatus, Greeting, LookCall, LookReply, NodeClient, Unreachable};
 use crate::plan::Node;
+use crate::secrets::MIN_LENGTH;
 use crate::transport::{Connections, LoginPrompt, LoginReply, LoginState, SshInfo, room};
 use connect::Connector;
 pub use connect::DEFAULT_STATE_DIR;
+use known_secrets::KnownSecrets;
 pub use lock::{BrokenLock, Lock};
 use node_session::NodeSession;
 use protocol::now;
@@ -103,8 +107,16 @@ impl Fleet {
         // boot, and the boot id is checked anyway.
         let tmpfs = std::env::var_os("HAWIZ_TMPFS_STATE").is_some_and(|v| v == "1");
         let connections = Arc::new(Connections::new(&base));
-        let session =
-            |node| NodeSession::new(Connector { node, connections: Arc::clone(&connections), tmpfs, for_step: false });
+        let secrets = KnownSecrets::from_environment();
+        let session = |node| {
+            NodeSession::new(Connector {
+                node,
+                connections: Arc::clone(&connections),
+                secrets: secrets.clone(),
+                tmpfs,
+                for_step: false,
+            })
+        };
         let sessions = nodes.into_iter().map(session).collect();
         let prompter: NoLoginPrompter = |_| LoginReply::Nobody;
         Fleet { sessions, connections, prompter, refuses_logins: false, records: None, watchers: Vec::new() }
@@ -126,6 +138,13 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
     /// Sets the folder with the records of this control host.
     pub fn with_records(self, state: &std::path::Path) -> Self {
         Fleet { records: Some(state.to_path_buf()), ..self }
+    }
+    /// Masks these secrets too in the reasons why a node cannot be reached. Those of the environment always are.
+    pub fn mask_secrets(&self, masker: Masker) {
+        // All sessions share them.
+        if let Some(session) = self.sessions.first() {
+            session.connector.secrets.add(masker);
+        }
     }
     /// Answers login prompts on the caller's thread, before the sessions are used in parallel.
     fn answer_logins(&mut self, nodes: &[&str]) {
@@ -260,6 +279,7 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
                 else {
                     break;
                 };
+                self.mask_secrets(Masker::new([&text.0].into_iter().filter(|text| text.len() >= MIN_LENGTH)));
                 self.connections.give_password(target, text.to_display().to_string());
             }
             greeting = self.sessions[index].greet();

@@ -174,6 +174,10 @@ impl NodeSession {
         Some((self.connector.clone(), result_sender))
     }
     pub(super) fn open(&mut self) -> Result<(), ConnectError> {
+        // The attempt may have ended before a secret was known.
+        self.open_unmasked().map_err(|error| ConnectError { why: self.connector.secrets.mask(&error.why), ..error })
+    }
+    fn open_unmasked(&mut self) -> Result<(), ConnectError> {
         // A session that closed between two requests is simply reopened. During a step it may still
         // have output to read.
         if self.step.is_none() && self.link.as_mut().is_some_and(Link::is_finished) {

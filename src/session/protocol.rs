@@ -3,6 +3,7 @@
 //! Invariant: an answer exists only if its end mark was read. The mark contains a nonce that no
 //! command on the node can know. Everything else is a [`LinkLost`] with its reason.
 
+use super::known_secrets::KnownSecrets;
 use super::look_ahead::LooksAhead;
 use super::prelude::{
     CLAIMS, COMMAND_LOOP, FRAME, FunctionSet, HELLO, LOCK, LOOK, OWN_PROCESS_GROUP, REGISTER, STEPS, SUPERVISOR,
@@ -60,6 +61,7 @@ impl From<LinkLost> for ConnectError {
 /// An open session: a stream to a shell on the node, and the calls and answers on it.
 pub struct Link {
     stream: Stream,
+    secrets: KnownSecrets,
     nonce: String,
     seq: u64,
     pub out: Vec<u8>,
@@ -128,6 +130,7 @@ impl Link {
     pub fn open(
         node: &Node,
         connections: &Connections,
+        secrets: &KnownSecrets,
         hello: &str,
         root: Option<(Become, Option<&str>)>,
     ) -> Result<Link, ConnectError> {
@@ -143,6 +146,7 @@ impl Link {
             .map_or_else(Default::default, |(how, known_password)| how.command_line(&random_hex(16), known_password));
         let mut link = Link {
             stream,
+            secrets: secrets.clone(),
             nonce: greeting_nonce,
             seq: 1,
             out: Vec::new(),
@@ -385,7 +389,7 @@ impl Link {
     /// Returns the last line of output if no call was ever answered, so that it comes from another
     /// program than the session's shell.
     fn foreign_output(&self) -> Option<String> {
-        let output = String::from_utf8_lossy(&self.out);
+        let output = self.secrets.mask(&String::from_utf8_lossy(&self.out));
         let last = output.lines().map(str::trim).rfind(|l| !l.is_empty())?;
         (self.seq == 1).then(|| last.chars().filter(|c| !c.is_control()).take(200).collect())
     }
@@ -405,11 +409,11 @@ impl Link {
     /// Returns why the stream ended: the last line of standard error, or how the program ended.
     fn end_reason(&mut self) -> String {
         while self.err_open && matches!(self.read(true), Ok(true)) {}
-        let stderr = String::from_utf8_lossy(&self.err).into_owned();
+        let stderr = self.secrets.mask(&String::from_utf8_lossy(&self.err));
         let last = stderr.lines().map(str::trim).rfind(|l| !l.is_empty() && !l.starts_with('@'));
         std::thread::sleep(Duration::from_millis(10));
         match (last, self.stream.end_reason()) {
-            (_, Some(StreamEnd { how, broken: true })) => how,
+            (_, Some(StreamEnd { how, broken: true })) => self.secrets.mask(&how),
             (None, Some(StreamEnd { how, .. })) if self.foreign_output().is_some() => {
                 let output = self.foreign_output().expect("just seen");
                 format!("no shell started ({how}), only `{output}`: check for a forced command, or a disabled account")

@@ -215,3 +215,37 @@ on = "node1"
         assert!(!site.dir.join("on").exists(), "{word}: the undo did not run");
     }
 }
+
+#[test]
+fn what_a_login_or_a_check_of_a_dry_run_prints_is_masked() {
+    let steps = [
+        "name = \"reads\"\ncheck.sh = 'cat \"$w/said\"'\ncapture = \"said\"",
+        "name = \"Uses\"\nstdin = \"{pw}\"\nrun.sh = 'echo \"$said\"'\nundo.none = \"nothing\"",
+    ];
+    let playbook = crate::support::one_node(&steps).replace("[inputs]\n", "[inputs]\npw = { kind = \"secret\" }\n");
+    let cluster = crate::support::TestCluster::new(&playbook);
+    cluster.write_file("w/said", "denied for admin:hunter2222\n");
+    cluster.write_one_node_site();
+    let is_masked = |args: &[&str], env: &[(&str, &str)]| {
+        let ended = cluster.hawiz_with(args, env);
+        let said = ended.out + &ended.err;
+        assert!(said.contains("admin:***") && !said.contains("hunter2222"), "{args:?}: {said}");
+    };
+    let env = [("HAWIZ_SECRET_PW", "hunter2222")];
+    let [run, dry_run] = ["--yes", "--dryrun"].map(|how| ["activate", "--on", "a", how]);
+    is_masked(&dry_run, &env);
+    is_masked(&["check", "activate", "--on", "a", "-v"], &env);
+    let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("it was written");
+    let site = site.replace("\"env\", \"NODE=a\", \"sh\"", "\"sh\", \"-c\", \"cat w/said >&2\"");
+    cluster.write_file("hawiz.toml", &site);
+    for args in [&run[..], &dry_run, &["nodes"]] {
+        is_masked(args, &env);
+    }
+    // The login has failed before this secret is known.
+    cluster.write_file(
+        "hawiz.toml",
+        &format!("{site}[secrets]\npw = [\"sh\", \"-c\", \"sleep 1; cut -d: -f2 w/said\"]\n"),
+    );
+    is_masked(&run, &[]);
+    assert!(cluster.snapshot("here").values().all(|text| !String::from_utf8_lossy(text).contains("hunter2222")));
+}

@@ -6,7 +6,8 @@
 //! So a node has answered most of it before a silent one is given up, and a far node costs fewer round
 //! trips.
 
-use super::NodeState;
+use super::{NodeState, masked};
+use crate::mask::Masker;
 use crate::node_client::{LookCall, LookReply, NodeAnswers, NodeQuestions, PreparedCommand, Unreachable};
 use crate::plan::{Location, Look, LookPurpose, Plan, Proof, Step, StepKind};
 use crate::shell::Value;
@@ -130,7 +131,7 @@ impl KnownAnswers {
 }
 
 /// The state of a node by its own answers alone.
-pub(super) fn node_state(plan: &Plan, asked: &NodeQuestions, answers: &NodeAnswers) -> NodeState {
+pub(super) fn node_state(plan: &Plan, asked: &NodeQuestions, answers: &NodeAnswers, masker: &Masker) -> NodeState {
     if let Err(unreachable) = &answers.greeting {
         return NodeState::NoAnswer(unreachable.why());
     }
@@ -148,7 +149,7 @@ pub(super) fn node_state(plan: &Plan, asked: &NodeQuestions, answers: &NodeAnswe
         };
         let (id, deadline) = (step.instance.as_str(), step.look_deadline);
         let request = LookRequest { id, title: title.clone(), deadline, node: node.clone(), look, purpose };
-        results.push((title, Some(request.into_result(reply.clone(), reply.out.clone()).0)));
+        results.push((title, Some(request.into_result(masked(reply, masker), reply.out.clone()).0)));
     }
     NodeState::Known(combine_checks(results))
 }
