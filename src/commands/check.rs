@@ -8,7 +8,7 @@ use crate::engine::inspect::Inspection;
 use crate::escape::{display_width, escape_line};
 use crate::journal;
 use crate::load::language;
-use crate::plan::{Location, LookAnswer, LookPurpose, Plan, Step, StepKind};
+use crate::plan::{LookAnswer, LookPurpose, Plan, Step, StepKind};
 use crate::problem::Exit;
 use crate::records::event::LookTaken;
 use crate::runner::readiness;
@@ -45,10 +45,9 @@ pub(super) fn run(
     let mut inspection = reading.inspect(plan, &mut fleet, plan.activates, BTreeMap::new());
     inspection.warned.extend(devices.warnings(&state_dir, devices.nodes(), &mut fleet));
     let style = Style::stdout(color_mode(common), verbosity(common));
-    let refusals = readiness::refusals(plan, &inspection);
-    let is_needed =
-        |node: &String| plan.steps().any(|s| !s.if_reachable && matches!(&s.place, Location::Node(n) if n == node));
-    let ready = refusals.is_empty() && !inspection.unreachable.keys().any(is_needed);
+    let mut refusals = readiness::node_refusals(plan, &inspection, &mut fleet);
+    refusals.extend(readiness::refusals(plan, &inspection));
+    let ready = refusals.is_empty();
     let observations = readiness::observations(&inspection, &mut fleet, plan);
     if common.output == Some(OutputArg::Json) {
         print_bytes(&render(plan, Some(&observations), PlanFormat::Json, &style));

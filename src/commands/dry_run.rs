@@ -1,17 +1,17 @@
 //! `--dryrun`: the plan with the results of checks made now. Changes nothing and asks nothing.
 
 use super::plan::{plan_format, translate};
-use crate::cli::{self, GlobalArgs, OutputArg};
+use crate::cli::{self, AnswerArgs, GlobalArgs, OutputArg};
 use crate::console::{CommandResult, color_mode, print, print_bytes, verbosity, warn};
 use crate::escape::escape_line;
 use crate::journal;
 use crate::node_client::NodeClient;
-use crate::plan::{Location, Plan};
+use crate::plan::Plan;
 use crate::problem::Exit;
 use crate::runner::fleet::connect_fleet;
 use crate::runner::login_prompts::{LoginPrompter, answers_from_environment};
 use crate::runner::reading::Reading;
-use crate::runner::{LIVENESS_TIMEOUT, readiness};
+use crate::runner::{LIVENESS_TIMEOUT, parse_overrides, readiness};
 use crate::session::Fleet;
 use crate::shell::Value;
 use crate::ui::Style;
@@ -24,7 +24,7 @@ use std::path::Path;
 pub(super) struct DryRun<'a> {
     pub plan: &'a Plan,
     pub site_folder: &'a Path,
-    pub attest: &'a [String],
+    pub answer: &'a AnswerArgs,
     /// Values that the run has captured, if it has begun.
     pub values: BTreeMap<String, Value>,
     /// The run's id, if it has begun. Its own locks do not refuse it.
@@ -36,7 +36,8 @@ pub(super) struct DryRun<'a> {
 impl DryRun<'_> {
     /// Prints the plan. `offline`: contacts no node.
     pub fn run(self, common: &GlobalArgs, offline: bool, format: Option<cli::PlanFormat>) -> CommandResult {
-        let DryRun { plan, site_folder, attest, values, run, fleet } = self;
+        let DryRun { plan, site_folder, answer, values, run, fleet } = self;
+        let (attest, overrides) = (&*answer.attest, parse_overrides(&answer.overrides)?);
         let style = Style::stdout(color_mode(common), verbosity(common));
         let format = match (format, common.output) {
             (Some(format), _) => plan_format(format),
@@ -55,13 +56,13 @@ impl DryRun<'_> {
         let mut fleet = fleet.unwrap_or_else(connect).answers_within(reading.limit);
         fleet.limit_wait(attest, LIVENESS_TIMEOUT);
         std::env::set_current_dir("/").ok();
-        let mut inspection = reading.inspect(plan, &mut fleet, plan.activates, values);
+        let mut inspection = reading.inspect_with(plan, &mut fleet, plan.activates, values, &overrides);
         readiness::apply_attestations(plan, &mut inspection, attest);
-        for (node, why) in inspection.unreachable.clone() {
-            if plan.steps().any(|step| matches!(&step.place, Location::Node(n) if *n == node)) {
-                inspection.refused.insert(0, format!("{node} cannot be reached: {why}"));
-            }
+        let mut of_nodes = readiness::node_refusals(plan, &inspection, &mut fleet);
+        if run.is_none() {
+            of_nodes.extend(readiness::wrong_attestations(plan, &inspection));
         }
+        inspection.refused.splice(0..0, of_nodes);
         let (locked, unknown) = readiness::lock_holder(plan, &inspection, &mut fleet, run);
         inspection.refused.extend(unknown);
         let mut observations = readiness::observations(&inspection, &mut fleet, plan);

@@ -147,7 +147,7 @@ fn dry_run(
     print_heading(common, &format!("dry run: how to {verb} run {run}, {}: {}", plan.describe(), system.description()));
     changes_since_start(plan).iter().for_each(|text| print_heading(common, text));
     let site_folder = site_folder(plan);
-    let dry_run = ResumeDryRun { plan, state: &state, run, site_folder: &site_folder, attest: &answer.attest };
+    let dry_run = ResumeDryRun { plan, state: &state, run, site_folder: &site_folder, answer };
     if undo { dry_run.roll_back(common) } else { dry_run.resume(common) }
 }
 

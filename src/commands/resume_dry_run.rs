@@ -4,7 +4,7 @@
 //! So the checks, refusals and exit codes are those of every dry run.
 
 use super::dry_run::DryRun;
-use crate::cli::GlobalArgs;
+use crate::cli::{AnswerArgs, GlobalArgs};
 use crate::console::CommandResult;
 use crate::engine;
 use crate::plan::{Change, Gate, Location, Look, LookAnswer, Manual, Plan, Stage, Step, StepKind, Undo};
@@ -21,14 +21,13 @@ pub(super) struct ResumeDryRun<'a> {
     /// The run's id.
     pub run: &'a str,
     pub site_folder: &'a Path,
-    /// `--attest`
-    pub attest: &'a [String],
+    pub answer: &'a AnswerArgs,
 }
 
 impl ResumeDryRun<'_> {
     /// Shows what a resume would do.
     pub fn resume(&self, common: &GlobalArgs) -> CommandResult {
-        let ResumeDryRun { plan, state, attest, .. } = *self;
+        let ResumeDryRun { plan, state, answer, .. } = *self;
         let mut remaining = unattended::remaining_plan(plan, state);
         let reversed = engine::reversed_steps(plan, state);
         for (stage, whole) in remaining.stages.iter_mut().zip(&plan.stages) {
@@ -42,7 +41,7 @@ impl ResumeDryRun<'_> {
         remaining.guards.retain(|guard| !is_done(&guard.step));
         // The run has found the active node already. The other nodes must still be inactive.
         if state.has_changed_anything() && plan.activates {
-            remaining.stages.splice(0..0, proof_stage(plan, attest));
+            remaining.stages.splice(0..0, proof_stage(plan, &answer.attest));
             (remaining.exclusive, remaining.activates) = (false, false);
         }
         self.dry_run(&remaining).run(common, false, None)
@@ -50,7 +49,7 @@ impl ResumeDryRun<'_> {
 
     /// Shows what a rollback would do.
     pub fn roll_back(&self, common: &GlobalArgs) -> CommandResult {
-        let ResumeDryRun { plan, state, attest, .. } = *self;
+        let ResumeDryRun { plan, state, answer, .. } = *self;
         let (mut undos, mut without_undo) = (Vec::new(), Vec::new());
         for step in state.steps_to_undo().iter().filter_map(|id| plan.steps().find(|s| s.instance == **id)) {
             let Some(step_state) = state.steps.get(&step.instance) else { continue };
@@ -67,7 +66,7 @@ impl ResumeDryRun<'_> {
         if !without_undo.is_empty() {
             rollback.about = format!("Nothing is done for: {}", without_undo.join("; "));
         }
-        let proof = engine::undo_activates(plan, state).and_then(|_| proof_stage(plan, attest));
+        let proof = engine::undo_activates(plan, state).and_then(|_| proof_stage(plan, &answer.attest));
         let undo_plan = Plan {
             stages: proof.into_iter().chain([rollback]).collect(),
             exclusive: false,
@@ -85,7 +84,7 @@ impl ResumeDryRun<'_> {
 
     fn dry_run<'b>(&'b self, plan: &'b Plan) -> DryRun<'b> {
         let values = self.state.values.clone();
-        DryRun { plan, site_folder: self.site_folder, attest: self.attest, values, run: Some(self.run), fleet: None }
+        DryRun { plan, site_folder: self.site_folder, answer: self.answer, values, run: Some(self.run), fleet: None }
     }
 }
 

@@ -13,7 +13,7 @@ use crate::records::event::{self, Event};
 use crate::records::run_state::RunState;
 use crate::runner::login_prompts::LoginPrompter;
 use crate::runner::notify::NotifySettings;
-use crate::runner::{Direction, Folders, PreparedRun, check_node_and_step_names, unattended};
+use crate::runner::{Direction, Folders, PreparedRun, check_node_and_step_names, parse_overrides, unattended};
 use crate::session::Fleet;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -43,10 +43,10 @@ pub(super) fn start(
     fleet: Option<Fleet<LoginPrompter>>,
 ) -> CommandResult {
     let plan = &loaded.plan;
-    check_node_and_step_names(plan, &args.answer.attest, &[])?;
+    check_node_and_step_names(plan, &args.answer.attest, &parse_overrides(&args.answer.overrides)?)?;
     if args.dryrun {
-        let (site_folder, attest) = (&*loaded.site_folder, &*args.answer.attest);
-        let dry_run = DryRun { plan, site_folder, attest, values: BTreeMap::new(), run: None, fleet };
+        let (site_folder, answer) = (&*loaded.site_folder, &args.answer);
+        let dry_run = DryRun { plan, site_folder, answer, values: BTreeMap::new(), run: None, fleet };
         return dry_run.run(common, args.offline, args.format);
     }
     // A run opens its own connections.

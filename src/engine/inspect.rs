@@ -4,20 +4,23 @@
 //! Invariant: a check after the first pending change cannot refuse. There, false means *not yet*.
 //! The preflight checks of a failover are the exception.
 //!
+//! Invariant: what refuses here stops a run as well, and what a run leaves out is a warning.
+//!
 //! Every text comes from the plan, as in the engine.
 
 mod first_questions;
+mod needed_nodes;
+mod steps;
 
 use crate::mask::Masker;
 use crate::node_client::{LookCall, LookReply, NodeClient};
-use crate::plan::{
-    Check, Location, Look, LookAnswer, LookPurpose, OnFailure, Plan, PreflightSet, Proof, Step, StepKind,
-};
+use crate::plan::{Location, Look, LookAnswer, LookPurpose, OnFailure, Plan, PreflightSet, Proof, Step, StepKind};
 use crate::records::event::{LookTaken, PeerStatus};
 use crate::records::redundancy::{Member, Rank};
 use crate::shell::{ShellCommand, Value};
-use crate::{CheckFailure, GuardContext, LookRequest, LookResult, evidence, refusal_text, refusals};
+use crate::{GuardContext, LookRequest, LookResult, evidence, refusals};
 use first_questions::{KnownAnswers, node_state, prepare, questions};
+pub use needed_nodes::needed_nodes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Duration;
@@ -35,8 +38,7 @@ pub struct Inspection {
     pub members: Vec<Member>,
     /// Messages about checks that are false and changes that would be refused.
     pub refused: Vec<String>,
-    /// Messages about refused changes that a run continues without, and about guards that could not
-    /// tell.
+    /// Messages about steps that a run continues without, and about guards that could not tell.
     pub warned: Vec<String>,
     /// Counts: changes that would be made, changes done already, checks that are true, and checks
     /// that are not possible yet.
@@ -87,12 +89,14 @@ pub struct InspectOptions<'a> {
     pub on_node: OnNode<'a>,
     /// For all that the nodes print. The captured values keep their real bytes.
     pub masker: Masker,
+    /// `--override`: ids or instances of steps, each with the reason.
+    pub overrides: &'a [(String, String)],
 }
 
 impl Default for InspectOptions<'_> {
     fn default() -> Self {
         let (values, masker) = Default::default();
-        InspectOptions { proofs: false, all_nodes: false, values, on_node: &|_, _| {}, masker }
+        InspectOptions { proofs: false, all_nodes: false, values, on_node: &|_, _| {}, masker, overrides: &[] }
     }
 }
 
@@ -112,10 +116,11 @@ pub fn inspect_remaining(
 }
 
 pub fn inspect_with(plan: &Plan, client: &mut dyn NodeClient, options: InspectOptions) -> Inspection {
-    let InspectOptions { proofs, all_nodes, values, on_node, masker } = options;
+    let InspectOptions { proofs, all_nodes, values, on_node, masker, overrides } = options;
     let out = Inspection { values, ..Inspection::default() };
     let (early, known) = (plan.preflight_set(), KnownAnswers::default());
-    let mut s = Inspector { plan, client, masker, out, known, early, dirty: false, behind: false, touched: false };
+    let mut s =
+        Inspector { plan, client, masker, overrides, out, known, early, dirty: false, behind: false, touched: false };
     s.ask_first(&plan.inspected_nodes(proofs, all_nodes), proofs, on_node);
     if proofs {
         s.proofs();
@@ -154,6 +159,7 @@ struct Inspector<'a> {
     plan: &'a Plan,
     client: &'a mut dyn NodeClient,
     masker: Masker,
+    overrides: &'a [(String, String)],
     out: Inspection,
     known: KnownAnswers,
     /// Checks that can refuse although a change would have been made before them.
@@ -260,15 +266,16 @@ impl Inspector<'_> {
     /// Asks the guards that a run would ask before its first change.
     fn guards(&mut self) {
         let plan = self.plan;
-        let Ok((_, refusals)) = refusals(plan, self);
-        for refusal in refusals.into_iter().filter(|r| !self.out.unreachable.contains_key(&r.node)) {
+        let Ok((_, mut refusals)) = refusals(plan, self);
+        refusals.retain(|r| !self.out.unreachable.contains_key(&r.node));
+        for refusal in refusals {
             let title = refusal.step.title.render();
             let words = refusal.words(&title);
             if refusal.undecided || refusal.step.on_failure == OnFailure::Continue {
                 self.out.warned.push(words);
                 continue;
             }
-            self.out.refused.push(words);
+            self.refuse(refusal.step, words);
             let (step, node, code) = (refusal.step.instance.clone(), refusal.node, refusal.result.reply.code);
             let (purpose, answer, evidence) = (LookPurpose::Check, LookAnswer::No, refusal.why);
             self.out.looks.push(LookTaken { step, title, node, purpose, answer, code, evidence });
@@ -340,166 +347,5 @@ impl Inspector<'_> {
         purpose: LookPurpose,
     ) -> LookRequest<'l> {
         LookRequest { id: &step.instance, title: title.into(), deadline: step.look_deadline, node, look, purpose }
-    }
-
-    fn stage(&mut self, stage: &crate::plan::Stage) {
-        for (look, place, purpose) in stage.preconditions() {
-            let node = self.resolve_location(place);
-            let result =
-                node.and_then(|n| self.look(&stage.id, &stage.title, &n, look, purpose, PRECONDITION_DEADLINE));
-            match (result.map(|s| s.answer), purpose) {
-                (Some(LookAnswer::Yes), LookPurpose::When) | (Some(LookAnswer::No), LookPurpose::Before) => {}
-                (Some(LookAnswer::No), LookPurpose::When) if !self.dirty => {
-                    self.out.skipped.insert(stage.id.clone(), "its condition is not true".into());
-                    return self.has_nothing_to_do(&stage.steps);
-                }
-                (Some(LookAnswer::Yes), LookPurpose::Before) => {
-                    self.out.already += stage.steps.len() as u32;
-                    self.behind |= stage.steps.iter().any(Step::is_change);
-                    return self.has_nothing_to_do(&stage.steps);
-                }
-                _ => self.out.undecided += 1,
-            }
-        }
-        for step in &stage.steps {
-            let before = self.out.would;
-            self.step(step);
-            if step.is_change() && self.out.would == before {
-                // Commands that run before a manual step do not undo it.
-                match step.what {
-                    StepKind::Manual(_) => drop(self.out.idle.insert(step.instance.clone())),
-                    _ => self.has_nothing_to_do(std::slice::from_ref(step)),
-                }
-            }
-        }
-    }
-
-    fn has_nothing_to_do(&mut self, steps: &[Step]) {
-        if !self.touched {
-            self.out.idle.extend(steps.iter().map(|s| s.instance.clone()));
-        }
-    }
-
-    fn step(&mut self, step: &Step) {
-        let title = step.title.render();
-        let Some(node) = self.resolve_location(&step.place) else {
-            self.out.undecided += 1;
-            self.out.verdicts.extend((!step.is_change()).then_some(LookAnswer::CouldNotLook));
-            self.dirty |= step.is_change();
-            self.touched |= step.is_change();
-            return;
-        };
-        if let Some(when) = &step.when {
-            match self
-                .look(&step.instance, &title, &node, when, LookPurpose::When, step.look_deadline)
-                .map(|s| s.answer)
-            {
-                Some(LookAnswer::Yes) => {}
-                Some(LookAnswer::No) if !self.dirty => {
-                    self.out.skipped.insert(step.instance.clone(), "its condition is not true".into());
-                    return;
-                }
-                Some(LookAnswer::CouldNotLook | LookAnswer::Unsettled) if !self.dirty => {
-                    let evidence = self.out.looks.last().map(|l| l.evidence.clone()).unwrap_or_default();
-                    self.out
-                        .refused
-                        .push(format!("{title} ({node}): cannot tell whether it is to be done: {evidence}"));
-                }
-                _ => self.out.undecided += 1,
-            }
-        }
-        match &step.what {
-            StepKind::Check(check) => self.check(step, check, &title),
-            StepKind::Change(c) => self.change(step, c.done.as_ref(), &node, &title),
-            StepKind::Manual(m) => self.change(step, m.done.as_ref(), &node, &title),
-        }
-    }
-
-    fn change(&mut self, step: &Step, done: Option<&Look>, node: &str, title: &str) {
-        self.behind = true;
-        match done.and_then(|d| self.look(&step.instance, title, node, d, LookPurpose::Before, step.look_deadline)) {
-            Some(LookResult { answer: LookAnswer::Yes, .. }) => {
-                self.out.already += 1;
-                return;
-            }
-            Some(LookResult { answer: LookAnswer::CouldNotLook, reply, .. })
-                if !self.dirty && step.on_failure != OnFailure::Continue =>
-            {
-                let why = reply.problem.clone().unwrap_or_else(|| crate::evidence(&reply));
-                self.out.refused.push(format!("{title} ({node}): could not look: {why}"));
-            }
-            _ => {}
-        }
-        self.out.would += 1;
-        self.dirty = true;
-        self.touched |= !matches!(step.what, StepKind::Manual(_));
-    }
-
-    fn check(&mut self, step: &Step, check: &Check, title: &str) {
-        let (mut answers, mut outputs) = (Vec::new(), Vec::new());
-        let (mut requests, mut nodes) = (Vec::new(), Vec::new());
-        for (place, look) in &check.looks {
-            let Some(node) = self.resolve_location(place) else { continue };
-            requests.push(self.look_request(step, title, node.clone(), look, LookPurpose::Check));
-            nodes.push(node);
-        }
-        for (node, result) in nodes.into_iter().zip(self.look_all(requests)) {
-            let Some(LookResult { answer, reply, output, .. }) = result else { continue };
-            if step.show && !reply.out.is_empty() {
-                // Shown in full, as in a run.
-                let of_it = |l: &&mut LookTaken| l.step == step.instance && l.node == node;
-                if let Some(look_taken) = self.out.looks.iter_mut().rev().find(of_it) {
-                    look_taken.evidence = reply.out.to_display().trim_end().to_string();
-                }
-            }
-            answers.push((node.clone(), answer));
-            outputs.push(output.clone());
-            if answer == LookAnswer::Yes && !self.dirty {
-                self.capture(step, check, &output, &node);
-            }
-        }
-        let all = check.looks.len();
-        let mut verdict = check.combine(&answers.iter().map(|(_, a)| *a).collect::<Vec<_>>());
-        let differs = check.same && !outputs.windows(2).all(|w| w[0] == w[1]);
-        if differs && verdict == LookAnswer::Yes {
-            verdict = LookAnswer::No;
-        }
-        self.out.verdicts.push(verdict);
-        match verdict {
-            LookAnswer::Yes => self.out.passed += 1,
-            _ if self.dirty && !self.early.has(step) => self.out.undecided += 1,
-            _ if self.behind && !step.within.is_zero() && !self.early.has(step) => {
-                self.out.undecided += 1;
-                self.out.awaited.insert(step.instance.clone());
-            }
-            _ if step.on_failure == OnFailure::Continue => self.out.optional += 1,
-            other => {
-                let evidence: Vec<String> = self
-                    .out
-                    .looks
-                    .iter()
-                    .rev()
-                    .take(all)
-                    .filter(|l| (differs || l.answer != LookAnswer::Yes) && l.step == step.instance)
-                    .map(|l| if all > 1 { format!("{}: {}", l.node, l.evidence) } else { l.evidence.clone() })
-                    .collect();
-                let evidence = evidence.join("; ");
-                let failure = match other {
-                    LookAnswer::No => CheckFailure::False(evidence),
-                    _ => CheckFailure::CannotTell(evidence),
-                };
-                let node = answers.first().map(|(n, _)| n.clone()).unwrap_or_default();
-                self.out.refused.push(refusal_text(title, &node, &failure));
-            }
-        }
-    }
-
-    fn capture(&mut self, step: &Step, check: &Check, output: &Value, node: &str) {
-        if let Some(role) = &check.role {
-            self.out.values.entry(role.clone()).or_insert_with(|| node.into());
-        }
-        let several = check.looks.len() > 1 && check.role.is_none();
-        let words = crate::captured_values(step, output, several.then_some(node)).unwrap_or_default();
-        self.out.values.extend(words.into_iter().filter(|(_, value)| !value.is_empty()));
     }
 }

@@ -255,7 +255,7 @@ fn open_terminal(signals: &Rc<Signals>, colours: bool) -> Result<Terminal, Fatal
 }
 
 /// `--override STEP=REASON` as pairs.
-fn parse_overrides(overrides: &[String]) -> Result<Vec<(String, String)>, Fatal> {
+pub(crate) fn parse_overrides(overrides: &[String]) -> Result<Vec<(String, String)>, Fatal> {
     let parse = |text: &String| match text.split_once('=') {
         Some((step, reason)) if !reason.trim().is_empty() => Ok((step.to_string(), reason.to_string())),
         _ => Err(Fatal::new(Exit::Usage, format!("`--override {text}` is not STEP=REASON"))),

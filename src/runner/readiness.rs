@@ -3,11 +3,12 @@
 use super::fleet::connect_fleet;
 use super::login_prompts::{LoginPrompter, answers_from_environment};
 use crate::cli::GlobalArgs;
-use crate::engine::inspect::{InspectOptions, Inspection, inspect_with};
+use crate::engine::inspect::{InspectOptions, Inspection, inspect_with, needed_nodes};
+use crate::engine::same_machine_error;
 use crate::journal;
 use crate::load::LoadedPlan;
 use crate::node_client::{NodeClient, closed};
-use crate::plan::{Location, Plan, Procedure};
+use crate::plan::{Location, Plan, Procedure, Step};
 use crate::problem::Fatal;
 use crate::records::active_node;
 use crate::records::event::PeerStatus;
@@ -16,6 +17,7 @@ use crate::session::{Fleet, Lock};
 use crate::shell::Value;
 use crate::suggestion::SuggestedCommand;
 use crate::ui::Observations;
+use std::collections::BTreeMap;
 
 /// Connects to the nodes of a plan that is only inspected. The state directory is not created.
 pub(crate) fn read_only_fleet(common: &GlobalArgs, loaded: &LoadedPlan) -> Result<Fleet<LoginPrompter>, Fatal> {
@@ -88,6 +90,27 @@ pub(crate) fn refusals(plan: &Plan, inspection: &Inspection) -> Vec<String> {
     refusals
 }
 
+/// Why a run would not begin with these nodes, whatever their checks say.
+pub(crate) fn node_refusals(plan: &Plan, inspection: &Inspection, fleet: &mut dyn NodeClient) -> Vec<String> {
+    let needed = needed_nodes(plan);
+    let silent = inspection.unreachable.iter().filter(|(node, _)| needed.contains(node.as_str()));
+    let mut refusals: Vec<String> = silent.map(|(node, why)| format!("{node} cannot be reached: {why}")).collect();
+    let mut identities = BTreeMap::new();
+    let is_used = |node: &String| needed.contains(node.as_str()) || is_locked(plan, node);
+    for node in reachable_nodes(plan, inspection).filter(is_used) {
+        let identity = fleet.greet(&node).ok().and_then(|greeting| greeting.identity);
+        let other = identity.and_then(|identity| identities.insert(identity, node.clone()));
+        refusals.extend(other.map(|other| same_machine_error(&other, &node)));
+    }
+    refusals
+}
+
+/// Why a new run would not accept its attestations.
+pub(crate) fn wrong_attestations(plan: &Plan, inspection: &Inspection) -> Vec<String> {
+    let alive = reachable_nodes(plan, inspection).filter(|node| plan.off.contains(node));
+    alive.map(|node| format!("{node} was attested as off, but it answers: start again without `--attest`")).collect()
+}
+
 /// Applies `--attest` to an inspection, as a run would.
 pub(crate) fn apply_attestations(plan: &Plan, inspection: &mut Inspection, attest: &[String]) {
     for proof in plan.initial_proofs() {
@@ -114,12 +137,23 @@ pub(crate) fn lock_holder(
     fleet: &mut Fleet<LoginPrompter>,
     run: Option<&str>,
 ) -> (Option<String>, Vec<String>) {
-    let nodes = reachable_nodes(plan, inspection).filter(|node| is_changed(plan, node)).collect::<Vec<_>>();
+    let nodes = reachable_nodes(plan, inspection).filter(|node| is_locked(plan, node)).collect::<Vec<_>>();
     let locks: Vec<_> = nodes.iter().zip(fleet.lock_state(&nodes)).collect();
     let is_own = |lock: &Lock| run.is_some() && lock.run.as_deref() == run;
-    let held = locks.iter().find_map(|(node, lock)| Some((node, lock.held.as_ref().filter(|_| !is_own(lock))?)));
+    let mut held = locks.iter().filter_map(|(node, lock)| Some((node, lock.held.as_ref().filter(|_| !is_own(lock))?)));
+    // A run releases a lock whose holder is known to have ended.
+    let held = held.find(|(node, _)| {
+        let others: Vec<String> = nodes.iter().filter(|other| other != *node).cloned().collect();
+        fleet.stale_lock(node, &others).is_none()
+    });
     let unknown = locks.iter().filter_map(|(node, lock)| Some(closed(node, lock.unknown.as_ref()?).0));
     (held.map(|(node, holder)| format!("{node} is held by another run: {holder}")), unknown.collect())
+}
+
+/// Whether a run locks this node if it answers: it changes the node, or the node is a peer.
+fn is_locked(plan: &Plan, node: &str) -> bool {
+    let is_peer = plan.exclusive && plan.lost_node() != Some(node) && plan.proof.iter().any(|p| p.node == node);
+    is_changed(plan, node) || is_peer && plan.steps().any(Step::is_change)
 }
 
 fn is_changed(plan: &Plan, node: &str) -> bool {

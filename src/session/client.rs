@@ -2,7 +2,6 @@
 
 use super::node_session::NodeSession;
 use super::{Fleet, parallel, port_probe, unknown_node};
-use crate::journal::{self, Journal};
 use crate::node_client::{
     ClaimStatus, Greeting, LockResult, LookCall, LookReply, NextLook, NodeAnswers, NodeClient, NodeQuestions, OnAnswer,
     PreparedCommand, ProbeRound, Refusal, RoundRequest, StartResult, StepProgress, StepStart, Unreachable,
@@ -210,26 +209,9 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> NodeClient for Fleet<P> {
     }
 
     fn release_stale_lock(&mut self, node: &str, others: &[String]) -> Option<String> {
-        let status = self.lock_status(node, None).ok()?;
-        let (run, _) = status.holder?;
-        // A step that is still running is followed by the run that continues this one.
-        if status.claims.iter().any(|c| matches!(c.status, Some(ClaimStatus::Running))) {
-            return None;
-        }
-        let own_record = self.records.as_deref().and_then(|state| Journal::load(state, &run).ok());
-        let own_record =
-            own_record.and_then(|(_, records)| journal::lock_owner_ended(&records, node, &status.generation));
-        let (verdict, source) = match own_record {
-            Some(verdict) => (verdict, "according to the record on this control host".to_string()),
-            None => self.fetch_replicas(others, &run).into_iter().zip(others).find_map(|(replica, other)| {
-                let replica = replica.ok()??;
-                let replica = journal::Replica::read(&run, &replica.plan, &replica.journals).ok()?;
-                let verdict = journal::lock_owner_ended(&replica.records, node, &status.generation)?;
-                Some((verdict, format!("according to the copy of its record on {other}")))
-            })?,
-        };
-        let released = self.session(node).ok()?.release_ended(&run, &status.generation).unwrap_or_default();
-        released.then(|| format!("run {run}, which has ended ({verdict}), {source}"))
+        let stale = self.stale_lock(node, others)?;
+        let released = self.session(node).ok()?.release_ended(&stale.run, &stale.generation).unwrap_or_default();
+        released.then_some(stale.holder)
     }
 
     fn lock_taken_by(&mut self, node: &str) -> Option<String> {

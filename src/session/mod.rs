@@ -44,6 +44,7 @@ mod protocol;
 mod replicate;
 mod short_waits;
 mod stage_script;
+mod stale_lock;
 mod step;
 mod stream;
 mod survey;

@@ -20,7 +20,8 @@ mod crash; // SIGKILL at any time, then `resume`
 mod decisions; // what the digests in answers files cover
 mod demo; // the built-in demo and its tour
 mod digests;
-mod dry_run; // what is shown is what runs
+mod dry_run;
+mod dry_run_result; // what is shown is what runs
 mod evidence; // what proves that a node is inactive
 mod exit_codes; // how a run ends, and its exit code
 mod failover; // from one node to another
