@@ -236,7 +236,7 @@ fn a_step_about_the_same_address_does_not_excuse_a_file() {
     let line = "name = \"Line\"\nrun.line-in-file = { path = \"{w}/a\", line = \"192.0.2.7 here\" }";
     let cluster = TestCluster::new(&one_node(&[names, line]));
     cluster.write_one_node_site();
-    cluster.hawiz(&["activate", "--on", "a", "--dryrun"]).exits_with(4).prints("`Line` would be refused on a: ");
+    cluster.hawiz(&["activate", "--on", "a", "--dryrun"]).exits_with(4).prints("`Line` would be refused on a:");
 }
 
 /// Anything an operator might hit: keys of menus, words, Enter, Esc, ^D, ^C, ^Z, arrows, bytes that are no text.

@@ -219,7 +219,7 @@ on = "node1"
 #[test]
 fn what_a_login_or_a_check_of_a_dry_run_prints_is_masked() {
     let steps = [
-        "name = \"reads\"\ncheck.sh = 'cat \"$w/said\"'\ncapture = \"said\"",
+        "name = \"reads\"\ncheck.sh = 'cat \"$w/said\"'\ncapture = \"said\"\nshow = true",
         "name = \"Uses\"\nstdin = \"{pw}\"\nrun.sh = 'echo \"$said\"'\nundo.none = \"nothing\"",
     ];
     let playbook = crate::support::one_node(&steps).replace("[inputs]\n", "[inputs]\npw = { kind = \"secret\" }\n");
