@@ -67,8 +67,9 @@ impl DryRun<'_> {
         inspection.refused.extend(unknown);
         let mut observations = readiness::observations(&inspection, &mut fleet, plan);
         observations.held.clone_from(&locked);
-        print_bytes(&render(shown, Some(&observations), format, &style));
         let refusals = readiness::refusals(plan, &inspection);
+        observations.refuses = Some(!refusals.is_empty());
+        print_bytes(&render(shown, Some(&observations), format, &style));
         if format == PlanFormat::Text {
             print_list("Would warn", &inspection.warned, &style);
             print_list("Would refuse", &refusals, &style);

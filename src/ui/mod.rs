@@ -287,6 +287,8 @@ pub struct Observations {
     pub unrecorded: BTreeMap<String, String>,
     /// A description of the other run that holds the lock of a node.
     pub held: Option<String>,
+    /// Whether a run would refuse, if an inspection has judged that. The results of checks do not show every reason.
+    pub refuses: Option<bool>,
     /// Checks that a run would wait for; see [`crate::engine::inspect::Inspection::awaited`].
     pub awaited: BTreeSet<String>,
     /// The present time, for the age of results.

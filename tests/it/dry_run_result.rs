@@ -16,6 +16,7 @@ fn agree_on(cluster: &TestCluster, more: &[&str], code: i32, said: &str) {
     let with = |how: &'static str| [&["activate", "--on", "a", how], more].concat();
     let dry = cluster.hawiz(&with("--dryrun")).exits_with(ready);
     assert!(dry.out.split_whitespace().collect::<Vec<_>>().join(" ").contains(said), "{}", dry.out);
+    assert_eq!(dry.out.contains("Not ready"), ready == 4, "{}", dry.out);
     if more.is_empty() {
         cluster.hawiz(&["check", "activate", "--on", "a"]).exits_with(ready);
     }

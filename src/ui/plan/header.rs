@@ -117,7 +117,7 @@ impl TextWriter<'_> {
             self.beside("Not ready: another run works there.", "exit 5", Emphasis::Bad);
             return self.prose(2, &harmless(held));
         }
-        if t.ready() {
+        if self.looks.and_then(|l| l.refuses).map_or(t.ready(), |refuses| !refuses) {
             return self.line("Ready, as far as can be told before the first change.");
         }
         let mut why: Vec<String> = Vec::new();
@@ -132,6 +132,9 @@ impl TextWriter<'_> {
         }
         if t.refused > 0 {
             why.push(count(t.refused, "check refuses", "checks refuse"));
+        }
+        if why.is_empty() {
+            why.push("a run would refuse".to_string());
         }
         self.beside(&format!("Not ready: {}.", why.join(", ")), "exit 4", Emphasis::Bad);
     }
