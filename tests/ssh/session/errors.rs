@@ -4,6 +4,7 @@
 
 use super::*;
 use crate::sshd::{OURS, TestNetwork, keys, skipped, user};
+use hawiz::session::{AnswerLimit, SlowLogin};
 
 /// Connecting, and a second.
 const PATIENCE: Duration = Duration::from_secs(31);
@@ -106,6 +107,27 @@ fn the_server_is_frozen_before_it_says_a_word() {
     let node = server.node();
     server.stop();
     refused("frozen", node, &server, PATIENCE);
+}
+
+#[test]
+fn a_command_that_only_reads_gives_up_a_silent_host_and_awaits_a_slow_one() {
+    let (Some(mut server), Some(wire)) = (Server::default().net().start(), TestNetwork::new()) else { return };
+    if !OURS {
+        return skipped("a program shows no progress");
+    }
+    let limit = AnswerLimit { within: Duration::from_secs(1), slow_login: SlowLogin::UnlessSilent };
+    let n = wire.join(&mut server);
+    server.known_as(&format!("10.99.{n}.9"));
+    wire.ip(&format!("neigh add 10.99.{n}.9 lladdr 02:00:00:00:00:09 dev v{n} nud permanent"));
+    wire.inside(|| {
+        let silent = fleet(&server).answers_within(limit).greet("n").expect_err("nothing comes back");
+        assert_eq!(silent.reason, "no answer within 1 s");
+    });
+    let Some(server) = Server::default().start() else { return };
+    // The kernel still accepts the connection, so the login runs into its own limit.
+    server.stop();
+    let slow = fleet(&server).answers_within(limit).greet("n").expect_err("it says nothing");
+    golden("frozen", &slow.why(), &server);
 }
 
 #[test]
