@@ -202,6 +202,20 @@ pub(super) fn look(def: &Located<LookDef>, scope: &Scope, pb: &Playbook) -> Comp
             command.user = user(def.user.as_ref(), scope)?;
             Ok((Look { command, not: def.not, reading: ExitMeaning::Script, kind: word.into() }, scripts))
         }
+        Check::Output(output) => {
+            let misfit = |why| Problem::new(format!("`{word}`: {why}"));
+            let comparison = output.comparison(scope).map_err(misfit)?;
+            let comparison = catalogue_command(comparison, &scope.take_runtime_vars(), scope);
+            let text = def.check.look(scope).map_err(misfit)?;
+            scope.take_runtime_vars();
+            let (mut command, scripts) = script(&output.sh, &def.span, scope, pb)?;
+            let more: Vec<_> = comparison.wants.into_iter().filter(|want| !command.wants.contains(want)).collect();
+            command.wants.extend(more);
+            command.functions.splice(0..0, comparison.functions);
+            (command.text, command.user) = (text, user(def.user.as_ref(), scope)?);
+            // It counts as a script: hawiz knows no more about what it asks than about any other.
+            Ok((Look { command, not: def.not, reading: ExitMeaning::Script, kind: "sh".into() }, scripts))
+        }
         op => {
             let text =
                 op.look(scope).map_err(|why| explain_misfit(word, why, scope, pb, |fill| op.look(fill).is_ok()))?;

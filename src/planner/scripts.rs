@@ -3,7 +3,7 @@
 //! Invariant: nothing is reported that another mistake of the file could have caused.
 
 use super::compile;
-use crate::catalog::{Action, Check};
+use crate::catalog::Action;
 use crate::playbook::names::RESERVED;
 use crate::playbook::{Located, LookDef, Playbook, Step, StepKind, UndoDef};
 use crate::problem::Problem;
@@ -69,9 +69,7 @@ fn mentioned(source: &str) -> HashSet<String> {
 /// Returns every script of a playbook with its place.
 fn texts(pb: &Playbook) -> Vec<(&str, &Range<usize>)> {
     fn look<'a>(def: Option<&'a Located<LookDef>>, out: &mut Vec<(&'a str, &'a Range<usize>)>) {
-        if let Some(Located { value: LookDef { check: Check::Sh(text), .. }, span }) = def {
-            out.push((text, span));
-        }
+        out.extend(def.and_then(|def| Some((def.value.check.script()?, &def.span))));
     }
     fn action<'a>(def: &'a Located<Action>, out: &mut Vec<(&'a str, &'a Range<usize>)>) {
         if let Action::Sh(text) = &def.value {

@@ -5,6 +5,7 @@
 //! `set -e` does not notice every failure, for example inside `test "$(…)"` or before a pipe.
 
 use super::Located;
+use super::hidden_failures::{self, use_output};
 use super::reader::Reader;
 use crate::shell::scan::{is_in, scan};
 use crate::spelling::is_curly;
@@ -23,7 +24,7 @@ pub(crate) fn check_script(key: &str, text: &Located<String>, r: &mut Reader) ->
     };
     if first.starts_with('!') {
         let hint = match key.strip_suffix(".sh") {
-            Some(look) if !key.starts_with("run") && !key.starts_with("undo") && !key.contains(".not.") => {
+            Some(look) if !look.contains('.') && !["run", "undo"].contains(&look) => {
                 format!("write `{look}.not.sh`: then a missing tool is not taken for a yes")
             }
             _ => "`!` hides failures from `set -e`; assign and test instead".to_string(),
@@ -96,7 +97,7 @@ pub(crate) fn warn_about_check(key: &str, not: bool, text: &str, span: &Range<us
         r.warn(
             span,
             format!("`{key}.sh`: the failure of a command inside `test \"$(…)\"` is not noticed and counts as false"),
-            "assign first: `x=$(…)` on a line of its own, then `test \"$x\" …`",
+            use_output(key),
         );
     }
     if let Some(name) = commands.last().filter(|c| !c.piped).and_then(|c| program_sought(&text[c.at.clone()])) {
@@ -106,16 +107,12 @@ pub(crate) fn warn_about_check(key: &str, not: bool, text: &str, span: &Range<us
             format!("write `{key}.program = {{ name = \"{name}\" }}`, or add `|| exit 1`"),
         );
     }
-    if not {
-        // Commands that only print do not fail. `printf '%s\n' "$x" | grep …` is the recommended form.
-        let only_prints = |at: &Range<usize>| ["printf ", "echo "].iter().any(|p| text[at.clone()].starts_with(p));
-        if commands.iter().any(|c| c.piped && !only_prints(&c.at)) {
-            r.warn(
-                span,
-                format!("`{key}.sh`: the failure of a command before a pipe is not noticed, and with `not` it counts as true"),
-                "assign first: `x=$(…)`, then `printf '%s\\n' \"$x\" | …`",
-            );
-        }
+    if not && hidden_failures::has_pipe(text) {
+        r.warn(
+            span,
+            format!("`{key}.sh`: the failure of a command before a pipe is not noticed, and with `not` it counts as true"),
+            use_output(key),
+        );
     }
 }
 

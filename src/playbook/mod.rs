@@ -3,6 +3,7 @@
 //! Invariant: everything that is read keeps its place in the file, so that mistakes can be shown there.
 //! Invariant: every part of the file is either understood or reported.
 
+mod hidden_failures;
 mod include;
 mod inputs;
 mod kind;

@@ -291,8 +291,13 @@ impl FromToml for LookDef {
             let change = operations::<Action>().contains(&op);
             change.then(|| format!("`{op}` is a change: it goes with `run`"))
         };
-        let check = operation::<Check>(&key, "check", (name, value), misplaced, r)?.value;
-        if let (Some(user), false) = (&user, matches!(check, Check::Sh(_))) {
+        let Located { value: check, span } = operation::<Check>(&key, "check", (name, value), misplaced, r)?;
+        if let Check::Output(output) = &check
+            && !lint::check_script(&format!("{key}.output.sh"), &Located { value: output.sh.clone(), span }, r)
+        {
+            return None;
+        }
+        if let (Some(user), None) = (&user, check.script()) {
             let hint = "only a script runs as another user; leave `as` out";
             r.error_with_hint(&user.span, format!("`as` with `{}`", check.word()), hint);
         }

@@ -316,7 +316,7 @@ fn step(mut raw: RawStep, r: &mut Reader) -> Step {
 /// Reports keys that do not fit the kind of a step.
 fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     let run_sh = matches!(raw.run.value.as_deref(), Some(Action::Sh(_)));
-    let check_sh = matches!(raw.check.value.as_deref(), Some(LookDef { check: Check::Sh(_), .. }));
+    let check_sh = raw.check.value.as_deref().is_some_and(|def| def.check.script().is_some());
     // An operation that could not be read may have been a script.
     let may_run_sh = kind == StepKeys::Run && (run_sh || raw.run.value.is_none());
     let may_sh = may_run_sh || kind == StepKeys::Check && (check_sh || raw.check.value.is_none());
@@ -363,7 +363,7 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     let verify = raw.verify.value.as_deref().and_then(RawVerify::check);
     let looks = [raw.check.value.as_deref(), raw.when.value.as_deref(), raw.done.value.as_deref(), verify];
     let has_script = may_sh
-        || looks.iter().any(|l| matches!(l, Some(LookDef { check: Check::Sh(_), .. })))
+        || looks.iter().flatten().any(|def| def.check.script().is_some())
         || matches!(&raw.undo.value, Some(UndoDef::Run(action)) if matches!(action.value, Action::Sh(_)));
     only("as", &raw.user.key, has_script, "scripts; an operation runs as the login of hawiz");
 

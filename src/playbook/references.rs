@@ -2,6 +2,7 @@
 //!
 //! Invariant: only mistakes that this file alone shows are reported here. The planner checks nodes, scripts and `{names}` in texts.
 
+use super::hidden_failures;
 use super::inputs;
 use super::lint;
 use super::names::{self, PLACE_WORDS, SPECIAL_PROCEDURES};
@@ -47,6 +48,7 @@ pub(crate) fn check_references(playbook: &Playbook, r: &mut Reader) {
     };
     check_unique_names(playbook, r);
     check_table_keys(playbook, r);
+    hidden_failures::warn(playbook, &used_procedures(playbook, "inactive"), r);
     for (proc, stages) in &playbook.procedures {
         procedure(proc, playbook, r);
         let weight = names.weights.get(proc.as_str());

@@ -23,6 +23,7 @@ mod haproxy;
 mod host;
 mod library;
 pub mod network;
+mod output;
 mod params;
 mod peer_guard;
 mod remote;
@@ -166,6 +167,8 @@ macro_rules! catalogue {
 catalogue! {
     /// A ready-made check: `check.OP`, `done.OP`, `when.OP`, `verify.OP`. It changes nothing.
     Check, look -> Value {
+        /// Your own script prints the expected text. If the script fails, with any exit code, the state is unknown.
+        "output" Output(output::Output) => output::look,
         /// The service runs. While it is starting, stopping or reloading, the check waits.
         "service-active" ServiceActive(service::Unit) => service::active,
         /// The service is stopped, has failed, or does not exist. This is not the opposite of `service-active`: a service that is starting or stopping is neither.
@@ -298,5 +301,16 @@ catalogue! {
         "pgbouncer-host" PgbouncerHost(route::PoolHost) => route::pgbouncer_host,
         /// Cut the power of a node with the fence agents of the site file: switch every device off, then check that each one reports `off`. Runs on this machine and cannot be undone.
         "fence" Fence(FenceParams) => |_: &FenceParams, _: &dyn ParamResolver| Err("its commands come from `[nodes.X.fence]` of the site file".into()),
+    }
+}
+
+impl Check {
+    /// The script of the playbook that this check runs, if it has one.
+    pub fn script(&self) -> Option<&str> {
+        match self {
+            Check::Sh(text) => Some(text),
+            Check::Output(output) => Some(&output.sh),
+            _ => None,
+        }
     }
 }

@@ -110,6 +110,8 @@ pub(super) enum ParamShape {
     NameOrStar,
     /// One line, not empty.
     Line,
+    /// Any text, also an empty one.
+    Text,
     /// One word that does not begin with `-`: a mount's source, a file system type, mount options.
     Plain,
 }
@@ -132,6 +134,7 @@ impl ParamShape {
             ParamShape::Name => "a plain name",
             ParamShape::NameOrStar => "a plain name or `*`",
             ParamShape::Line => "one line of text",
+            ParamShape::Text => "a text",
             ParamShape::Plain => "a single word",
         }
     }
@@ -156,14 +159,14 @@ impl ParamShape {
             ParamShape::HostName => "hostname",
             ParamShape::Url => "url",
             ParamShape::Name | ParamShape::NameOrStar => "name",
-            ParamShape::Line => "line",
+            ParamShape::Line | ParamShape::Text => "line",
             ParamShape::Plain => "word",
         }
     }
     /// Returns the value in its canonical form, or `None` if it does not have this shape.
     fn check(self, v: &str) -> Option<String> {
         // Pasted values have spaces around them. A line of a file is compared exactly.
-        let v = if self == ParamShape::Line { v } else { spelling::trim(v) };
+        let v = if matches!(self, ParamShape::Line | ParamShape::Text) { v } else { spelling::trim(v) };
         let only = |extra: &str| {
             !v.is_empty() && !v.starts_with('-') && v.chars().all(|c| c.is_ascii_alphanumeric() || extra.contains(c))
         };
@@ -190,6 +193,7 @@ impl ParamShape {
             ParamShape::Name => only("_.:+@-"),
             ParamShape::NameOrStar => v == "*" || only("_.:+@-"),
             ParamShape::Line => !v.is_empty() && !v.contains(['\n', '\0']),
+            ParamShape::Text => !v.contains('\0'),
             ParamShape::Plain => {
                 !v.is_empty() && !v.starts_with('-') && v.chars().all(|c| !c.is_whitespace() && c != '\0')
             }
@@ -290,7 +294,7 @@ impl<'a> CheckedParams<'a> {
 
     fn checked(&mut self, name: &'static str, word: Word, shape: ParamShape) -> Result<(Word, Option<String>), String> {
         let Some(value) = word.as_constant() else {
-            self.late.push((word.clone(), shape));
+            self.late.extend((shape != ParamShape::Text).then(|| (word.clone(), shape)));
             return Ok((word, None));
         };
         let text = String::from_utf8(value.0.clone());
