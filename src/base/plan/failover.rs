@@ -2,7 +2,7 @@
 //!
 //! Invariant: a lost node is never in a list of nodes to contact.
 
-use super::{Check, Location, OnFailure, Plan, Proof, Stage, Step, StepKind};
+use super::{Check, Location, Look, OnFailure, Plan, Proof, Stage, Step, StepKind};
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 
@@ -86,33 +86,51 @@ impl Plan {
             |node: &str| self.is_source(node) || (self.lost_node() == Some(node) && self.fence_of(node).is_some());
         self.proof.iter().filter(|p| self.activates && !later(&p.node)).collect()
     }
-    /// Checks that are made before the source of a failover gives up, and again at their turn:
-    /// those at the head of the target's activation that can refuse.
-    ///
-    /// Some checks are false as long as the source is active. Checks of address owners are
-    /// therefore left out. The playbook excludes others with `early = false`. If the failover
-    /// prepares something first, a check may depend on that, so it needs `early = true`.
-    pub fn preflight_checks(&self) -> Vec<&Step> {
+    /// Whether a step belongs to the deactivation or the fencing of the source.
+    pub fn is_of_source(&self, stage: &Stage, step: &Step) -> bool {
+        self.source().is_some_and(|from| {
+            stage.of.as_deref() == Some(from) || self.fence_of(from).is_some_and(|f| f.steps.contains(&step.instance))
+        })
+    }
+    /// The steps after the first change of the source, each with whether it is a preflight check.
+    fn steps_after_source_changes(&self) -> Vec<(&Stage, &Step, bool)> {
         let Some(from) = self.source() else { return Vec::new() };
-        let (mut source_gives_up, mut is_prepared, mut out) = (false, false, Vec::new());
+        let (mut source_gives_up, mut may_depend, mut out) = (false, false, Vec::new());
         for stage in &self.stages {
             let takes_over = stage.of.is_some() && stage.of == self.target;
             for step in &stage.steps {
-                let of_source = stage.of.as_deref() == Some(from)
-                    || self.fence_of(from).is_some_and(|f| f.steps.contains(&step.instance));
+                let of_source = self.is_of_source(stage, step);
+                if source_gives_up {
+                    let is_usual = || takes_over && !of_source && !may_depend && is_early_by_default(stage, step, from);
+                    out.push((stage, step, can_be_early(stage, step) && step.early.unwrap_or_else(is_usual)));
+                }
                 match step.is_change() {
                     true if of_source => source_gives_up = true,
-                    true if !source_gives_up && !takes_over => is_prepared |= !step.temporary,
-                    true => return out,
-                    false if is_prepared && step.early != Some(true) => {}
-                    false if source_gives_up && takes_over && !of_source && preflight_checks(stage, step, from) => {
-                        out.push(step)
-                    }
+                    true => may_depend |= source_gives_up || takes_over || !step.temporary,
                     false => {}
                 }
             }
         }
         out
+    }
+    /// Checks that are made before the source of a failover gives up, and again at their turn: those with `early = true`,
+    /// and those at the head of the target's activation that cannot depend on another change of the failover.
+    pub fn preflight_checks(&self) -> Vec<&Step> {
+        self.steps_after_source_changes().into_iter().filter(|(.., is_early)| *is_early).map(|(_, step, _)| step).collect()
+    }
+    /// Checks that can end the run only when there is no service: after the first change of the source, and before the last
+    /// change of the target's activation. A later check is named only if it has asked to be early.
+    pub fn outage_checks(&self) -> Vec<(&Stage, &Step)> {
+        let steps = self.steps_after_source_changes();
+        let activates = |stage: &Stage, step: &Step| step.is_change() && stage.of.is_some() && stage.of == self.target;
+        let end = steps.iter().rposition(|(stage, step, _)| activates(stage, step)).unwrap_or(0);
+        let is_named = |(at, (stage, step, is_early)): &(usize, (&Stage, &Step, bool))| {
+            let can_refuse = !step.is_change() && step.on_failure != OnFailure::Continue;
+            // The checks of the source verify that it has given up.
+            let is_in_outage = *at < end && !self.is_of_source(stage, step);
+            can_refuse && !is_early && (is_in_outage || step.early == Some(true))
+        };
+        steps.into_iter().enumerate().filter(is_named).map(|(_, (stage, step, _))| (stage, step)).collect()
     }
     /// The same as a set, for many queries.
     pub fn preflight_set(&self) -> PreflightSet<'_> {
@@ -130,21 +148,23 @@ impl Plan {
     }
 }
 
-/// Whether a check at the head of an activation can be made while the source is still active. A
-/// check stays at its place if it has a condition, needs a run-time value, or is optional.
-fn preflight_checks(stage: &Stage, step: &Step, from: &str) -> bool {
+/// Whether a step is a check that can refuse, and needs nothing that only the run finds out.
+fn can_be_early(stage: &Stage, step: &Step) -> bool {
     let StepKind::Check(Check { looks, .. }) = &step.what else { return false };
-    let is_known = |place: &Location| match place {
-        Location::Node(node) => node != from,
-        Location::Here => true,
-        Location::Role(_) | Location::OneOf { .. } => false,
-    };
-    let moves = looks.iter().any(|(_, look)| look.kind.checks_address());
-    step.early.unwrap_or(!moves)
-        && stage.when.is_none()
-        && stage.done.is_none()
-        && step.when.is_none()
-        && step.on_failure != OnFailure::Continue
+    let is_known = |place: &Location| matches!(place, Location::Node(_) | Location::Here);
+    step.on_failure != OnFailure::Continue
         && step.runtime_vars().is_empty()
+        && step.when.iter().all(|when| when.command.wants.is_empty())
+        && stage.preconditions().all(|(look, place, _)| look.command.wants.is_empty() && is_known(place))
         && looks.iter().all(|(place, _)| is_known(place))
+}
+
+/// Whether a check without `early` has the same answer while the source is active. An address is still on the source then, and
+/// a condition may change when the source gives up.
+fn is_early_by_default(stage: &Stage, step: &Step, from: &str) -> bool {
+    let StepKind::Check(Check { looks, .. }) = &step.what else { return false };
+    let concerns_source = |(place, look): &(Location, Look)| {
+        look.kind.checks_address() || matches!(place, Location::Node(node) if node == from)
+    };
+    stage.preconditions().next().is_none() && step.when.is_none() && !looks.iter().any(concerns_source)
 }

@@ -158,6 +158,19 @@ impl TextWriter<'_> {
         }
     }
 
+    /// Names the checks that a dry run cannot answer for, and that a run makes only when there is no service.
+    pub(crate) fn outage_check_lines(&mut self) {
+        let (plan, looks) = (self.plan, self.looks);
+        let checks = plan.outage_checks();
+        let Some(from) = plan.source().filter(|_| !checks.is_empty()) else { return };
+        self.prose(0, &format!("Checks that can refuse only during the outage, after {} gives up:", harmless(from)));
+        for (stage, step) in checks {
+            let number = plan.stages.iter().position(|s| s.id == stage.id).unwrap_or(0) + 1;
+            let why = if step.early == Some(true) { "; not early: it needs a value of the run" } else { "" };
+            self.prose(2, &format!("- {} (stage {number}{why})", title(&step.title, plan, looks)));
+        }
+    }
+
     /// The other signs of life of a node that cannot be checked.
     pub(crate) fn liveness_lines(&mut self) {
         let plan = self.plan;

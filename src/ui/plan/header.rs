@@ -113,6 +113,7 @@ impl TextWriter<'_> {
         if self.looks.is_none() {
             return;
         }
+        self.outage_check_lines();
         if let Some(held) = self.looks.and_then(|l| l.held.as_ref()) {
             self.beside("Not ready: another run works there.", "exit 5", Emphasis::Bad);
             return self.prose(2, &harmless(held));

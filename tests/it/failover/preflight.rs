@@ -166,3 +166,66 @@ stage = "Take over"
     cluster.hawiz(&PLANNED).exits_with(0);
     assert_eq!(cluster.trace("b"), ["prepare", "start"]);
 }
+
+const BETWEEN: &str = r#"[[failover]]
+use = "deactivate"
+target = "from"
+[[failover]]
+stage = "Between"
+on = "to"
+  [[failover.step]]
+  name = "Copy the rest"
+  run.sh = 'true'
+  undo.none = "a copy"
+  FAILOVER
+[[failover]]
+use = "activate"
+target = "to"
+"#;
+
+/// A failover with a change between deactivation and activation, and a check that is false. `place`: where the check stands.
+fn with_false_check(place: &str, keys: &str) -> TestCluster {
+    let check = |procedure: &str| format!("[[{procedure}.step]]\nname = \"is fit\"\ncheck.sh = 'false'\n{keys}\n");
+    let text = match place {
+        "failover" => PLAYBOOK.to_string() + &BETWEEN.replace("FAILOVER", &check("failover")),
+        step => {
+            let next = format!("  [[activate.step]]\n  name = \"{step}\"");
+            PLAYBOOK.replacen(&next, &(check("activate") + &next), 1) + &BETWEEN.replace("FAILOVER", "")
+        }
+    };
+    let cluster = pair("");
+    cluster.playbook(&text);
+    cluster
+}
+
+const DRY_RUN: [&str; 6] = ["failover", "--from", "a", "--to", "b", "--dryrun"];
+
+#[test]
+fn a_check_with_early_refuses_before_the_outage_wherever_it_stands() {
+    for (place, keys) in [
+        ("Prepare", "early = true"),
+        ("Start", "early = true"),
+        ("failover", "early = true"),
+        ("Prepare", "early = true\nwhen.sh = 'true'"),
+    ] {
+        let cluster = with_false_check(place, keys);
+        cluster.hawiz(&DRY_RUN).exits_with(4);
+        cluster.hawiz(&PLANNED).exits_with(4).prints("a is left as it is");
+        assert_unchanged(&cluster);
+    }
+}
+
+#[test]
+fn an_early_check_whose_condition_is_false_does_not_refuse() {
+    let cluster = with_false_check("Prepare", "early = true\nwhen.sh = 'false'");
+    cluster.hawiz(&DRY_RUN).exits_with(0);
+    cluster.hawiz(&PLANNED).exits_with(0);
+}
+
+#[test]
+fn the_dry_run_names_a_check_that_can_refuse_only_during_the_outage() {
+    for place in ["Prepare", "Start", "failover"] {
+        let ended = with_false_check(place, "").hawiz(&DRY_RUN).exits_with(0);
+        ended.prints("only during the outage, after a gives up:\n  - is fit (stage ");
+    }
+}
