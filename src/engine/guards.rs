@@ -116,6 +116,15 @@ pub(crate) fn refusals<'p, A: GuardContext>(plan: &'p Plan, context: &mut A) -> 
     Ok((guard_count, out))
 }
 
+/// Whether a step would be skipped now, by its condition or by those of its stage.
+pub(super) fn is_unneeded<A: GuardContext>(plan: &Plan, step: &Step, context: &mut A) -> Result<bool, A::Stop> {
+    let stage = plan.stages.iter().find(|stage| stage.steps.iter().any(|s| s.instance == step.instance));
+    let Some(stage) = stage.filter(|s| step.when.is_some() || s.preconditions().next().is_some()) else {
+        return Ok(false);
+    };
+    Ok(!inactive_changes(&[(stage, step)], &BTreeSet::from([0]), context)?.is_empty())
+}
+
 /// Which of these changes would not be made, because they are done already or their condition is
 /// false.
 fn inactive_changes<A: GuardContext>(

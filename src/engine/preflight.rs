@@ -11,7 +11,7 @@
 
 use super::check::refusal_text;
 use super::failure::{Failure, FailureAction};
-use super::guards::{Refusal, refusals};
+use super::guards::{Refusal, is_unneeded, refusals};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Check, OnFailure, Step, StepKind};
 use crate::records::event::{Event, Outcome};
@@ -25,7 +25,7 @@ impl Engine<'_> {
         let (mut refused, mut check_count) = (Vec::new(), 0);
         for step in checks {
             let StepKind::Check(check) = &step.what else { continue };
-            if !self.position.skipped.contains(&step.instance) {
+            if !self.position.skipped.contains(&step.instance) && !is_unneeded(plan, step, self)? {
                 refused.extend(self.run_preflight_check(step, check)?);
                 check_count += 1;
             }
@@ -72,10 +72,12 @@ impl Engine<'_> {
     fn is_source_untouched(&self) -> bool {
         let plan = self.plan;
         let of_target = |stage: &&crate::plan::Stage| stage.of.is_some() && stage.of == plan.target;
-        let before = plan.stages.iter().take_while(|s| !of_target(s)).flat_map(|s| &s.steps).enumerate();
+        let before = plan.stages.iter().take_while(|s| !of_target(s)).flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))).enumerate();
         plan.source().is_some()
             && !self.peers.target_started
-            && before.filter(|(_, s)| s.is_change()).any(|(at, s)| !self.is_finished(at, s))
+            && before
+                .filter(|(_, (stage, step))| step.is_change() && plan.is_of_source(stage, step))
+                .any(|(at, (_, step))| !self.is_finished(at, step))
     }
 
     /// Why a check at the head of the target's activation refuses. If the check may be skipped, the
