@@ -2,7 +2,7 @@
 
 use super::Planner;
 use super::compile::{Wrong, catalogue_command, explain_misfit, look, script, user};
-use super::scope::Scope;
+use super::scope::{Scope, runtime_key};
 use super::steps::location;
 use crate::catalog::{self, Action, Check};
 use crate::plan::{self, ExitMeaning, Look, StepKind, TrueOn, Undo};
@@ -56,7 +56,7 @@ impl Planner<'_> {
                     StepKind::Check(plan::Check {
                         looks,
                         true_on,
-                        role: step.role.as_ref().map(|r| r.value.clone()),
+                        role: step.role.as_ref().map(|r| runtime_key(r)),
                         same: step.same,
                         lost: 0,
                     }),

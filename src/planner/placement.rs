@@ -67,7 +67,7 @@ impl Planner<'_> {
                 }
                 _ => {
                     if let Some(from) = self.world.roles.get(name) {
-                        out.push(StepLocation::Role { name: name.to_string(), from: from.clone() });
+                        out.push(StepLocation::Role { name: super::scope::runtime_key(name), from: from.clone() });
                     } else if let Some(of) = self.node_set(name, cast) {
                         if of.is_empty() && !may_be_empty {
                             self.error_empty_group(name);

@@ -10,10 +10,19 @@ use crate::catalog::{self, Param, ParamList};
 use crate::plan::{NAMED, Node};
 use crate::planner::functions::FunctionTable;
 use crate::problem::did_you_mean;
-use crate::shell::{RuntimeVar, StdinPart, Value, Word, WordPart};
+use crate::shell::{BEFORE_VAR, RuntimeVar, StdinPart, Value, Word, WordPart};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+
+/// Shell variables that hawiz sets for texts of the catalogue.
+const CATALOGUE_VARIABLES: [&str; 2] = [BEFORE_VAR, catalog::COPIED];
+
+/// The key under which a run stores a capture or a role. It is the name, unless hawiz has that key itself. No name of a playbook
+/// begins with `_`.
+pub fn runtime_key(name: &str) -> String {
+    if name == BEFORE_VAR { format!("_own_{name}") } else { name.to_string() }
+}
 
 /// The meaning of a name.
 #[derive(Clone, Debug, PartialEq)]
@@ -169,10 +178,10 @@ impl<'a> Scope<'a> {
             "peers" => Some(Binding::List(self.cast.peers.iter().map(|n| n.as_str().into()).collect())),
             _ => {
                 if let Some(from) = self.world.roles.get(name) {
-                    return Some(Binding::Runtime { key: name.into(), from: from.clone() });
+                    return Some(Binding::Runtime { key: runtime_key(name), from: from.clone() });
                 }
                 if let Some((from, per_node)) = self.world.captures.get(name) {
-                    return (!per_node).then(|| Binding::Runtime { key: name.into(), from: from.clone() });
+                    return (!per_node).then(|| Binding::Runtime { key: runtime_key(name), from: from.clone() });
                 }
                 self.world.names.get(name).cloned()
             }
@@ -310,6 +319,11 @@ impl<'a> Scope<'a> {
 
     fn require_runtime(&self, var: String, key: String, from: String) -> WordPart {
         let mut wants = self.wants.borrow_mut();
+        let mut var = if CATALOGUE_VARIABLES.contains(&var.as_str()) { format!("_own_{var}") } else { var };
+        // `{node.disk}` and a capture `node_disk` would have the same variable.
+        while wants.iter().any(|w| w.var == var && w.key != key) {
+            var.insert(0, '_');
+        }
         if !wants.iter().any(|w| w.var == var) {
             wants.push(RuntimeVar { var: var.clone(), key, from });
         }

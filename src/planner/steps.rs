@@ -47,7 +47,7 @@ pub(super) fn shown_items(items: &[(String, Binding)]) -> Vec<(String, Value)> {
 fn capture_keys(step: &Step, on: &StepLocation, world: &PlanContext) -> Vec<(String, String)> {
     let key = |name: &String| match (on, world.captures.get(name)) {
         (StepLocation::Node(node), Some((_, true))) => format!("{name}@{node}"),
-        _ => name.clone(),
+        _ => super::scope::runtime_key(name),
     };
     step.capture.iter().map(|c| (c.value.clone(), key(&c.value))).collect()
 }

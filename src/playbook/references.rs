@@ -106,6 +106,10 @@ fn check_unique_names(playbook: &Playbook, r: &mut Reader) {
             );
             continue;
         }
+        if name.starts_with("hawiz_") && !first.contains_key(name) {
+            let message = format!("`{name}`: the script of `--format sh` uses names that begin with `hawiz_`");
+            r.warn(span, message, "choose another name");
+        }
         let is = first.entry(name).or_insert(kind);
         if is != kind && told.insert((kind, name)) {
             let hint = "one name means one thing in a playbook; choose another";
@@ -120,6 +124,15 @@ const SHELL_KEYWORDS: &[&str] = &[
     "continue", "eval", "exec", "exit", "export", "readonly", "return", "set", "shift", "times", "trap", "unset",
 ];
 
+/// Whether hawiz gives a script a variable of this name: `$target`, `$node_address`.
+fn is_set_by_hawiz(name: &str, playbook: &Playbook) -> bool {
+    const NODES: [&str; 6] = ["node", "target", "from", "to", "all", "peers"];
+    let is_node_variable = |var: &str| var == "address" || playbook.node_vars.iter().any(|(n, _)| n.value == var);
+    name == "mode"
+        || NODES.contains(&name)
+        || name.split_once('_').is_some_and(|(node, var)| NODES.contains(&node) && is_node_variable(var))
+}
+
 /// Checks the names in `[env]`, `groups` and `[functions]`.
 fn check_table_keys(playbook: &Playbook, r: &mut Reader) {
     for (name, _) in playbook.env.iter().filter(|(n, _)| !names::is_env(n)) {
@@ -128,6 +141,10 @@ fn check_table_keys(playbook: &Playbook, r: &mut Reader) {
             format!("`{}` is not the name of a variable", name.value),
             "letters, digits and `_`",
         );
+    }
+    for (name, _) in playbook.env.iter().filter(|(name, _)| is_set_by_hawiz(name, playbook)) {
+        let message = format!("hawiz sets `${}` in scripts, which hides this variable there", name.value);
+        r.warn(&name.span, message, "choose another name");
     }
     for (name, text) in &playbook.functions {
         if SHELL_KEYWORDS.contains(&name.as_str()) {

@@ -34,6 +34,7 @@ mod many_nodes; // a change on seven nodes
 mod monitoring; // the examples for monitoring
 mod notify; // messages about runs
 mod output_check; // a tool that fails proves nothing
+mod own_names; // names of hawiz hide none of the playbook
 mod parallel; // many nodes take as long as one
 mod passthrough; // a program on the operator's terminal
 mod plan_script; // `--format sh` runs
