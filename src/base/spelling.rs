@@ -62,6 +62,15 @@ pub fn address(text: &str) -> Result<String, String> {
     })
 }
 
+/// Whether a resolver takes a text for an IPv4 address. It reads `010` as 8, `0x10` as 16, and `10.5.106` as 10.5.0.106.
+pub fn is_numeric(text: &str) -> bool {
+    let is_number = |part: &str| match part.strip_prefix("0x").or_else(|| part.strip_prefix("0X")) {
+        Some(digits) => !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_hexdigit()),
+        None => !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit()),
+    };
+    text.strip_suffix('.').unwrap_or(text).split('.').all(is_number)
+}
+
 /// Returns the canonical form of a host name or address.
 pub fn host(text: &str) -> Result<String, String> {
     let text = trim(text);
@@ -72,6 +81,9 @@ pub fn host(text: &str) -> Result<String, String> {
     let name = text.strip_suffix('.').unwrap_or(text);
     if name.is_empty() || name.ends_with('.') {
         return Err("a name such as `mn1.example.org`, or an address".into());
+    }
+    if is_numeric(name) {
+        return address(name);
     }
     if name.chars().any(char::is_alphabetic) && !name.is_ascii() {
         return Err(format!("`xn--…`, its ASCII form, which `idn {name}` prints"));
@@ -156,6 +168,10 @@ mod tests {
         assert_eq!(host("mn1.example.org.").as_deref(), Ok("mn1.example.org"));
         assert_eq!(host("FD00::7").as_deref(), Ok("fd00::7"));
         assert!(host("müller.example").expect_err("no ASCII").contains("`idn müller.example`"));
+        for other_host in ["010.005.106.070", "10.5.106", "0x0a.5.106.70", "168127046", "010.5.106.70."] {
+            assert!(host(other_host).is_err(), "{other_host}");
+        }
+        assert_eq!(host("010.example").as_deref(), Ok("010.example"));
         assert!(host("a..").is_err() && host(" ").is_err());
     }
 

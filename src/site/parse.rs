@@ -250,8 +250,20 @@ fn node(name: &Located<String>, mut raw: RawNode, r: &mut Reader) -> Node {
                 r.error_with_hint(&address.span, format!("`{one}` is not the address of a host"), hint);
             }
             Ok(one) => address.value = one,
+            Err(hint) if spelling::is_numeric(spelling::trim(address)) => {
+                r.error_with_hint(&address.span, format!("`{}` is not an IP address", address.value), hint);
+            }
             // Only the resolver can tell whether this name is valid.
             Err(_) => {}
+        }
+    }
+    if let Some(jump) = &raw.jump.value {
+        let hosts = jump.split(',').filter_map(|hop| hop.rsplit(['@', '/']).next()?.split(':').next());
+        for host in hosts.filter(|host| spelling::is_numeric(host)) {
+            // The first group of an IPv6 address looks like a number.
+            if let (Err(hint), true) = (spelling::host(host), host.contains('.')) {
+                r.error_with_hint(&jump.span, format!("`{host}` is not an IP address"), hint);
+            }
         }
     }
     if let Some(identity) = raw.identity.value.as_ref().filter(|i| i.starts_with('$')) {
