@@ -2,6 +2,7 @@
 //! real addresses and mounts inside namespaces of their own. What cannot be had here is skipped with a message.
 
 mod edits;
+mod foreign;
 mod resource;
 
 use hawiz::catalog::{Action, Check, Library, Param, ParamList, ParamResolver, Recipe, RecipeUndo};

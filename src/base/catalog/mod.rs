@@ -197,7 +197,7 @@ catalogue! {
         "file-has-line" FileHasLine(file::Line) => file::has_line,
         /// The file or directory exists, and the login user may write to it. The check writes nothing.
         "writable" Writable(storage::Writable) => storage::writable,
-        /// A process with this name runs.
+        /// A process with this name runs. Zombies and the processes of containers do not count.
         "process" Process(host::Process) => host::process,
         /// The program exists and is executable. It is not started. A missing program is a no in every shell, unlike with `command -v`.
         "program" Program(host::Program) => host::program,

@@ -42,15 +42,34 @@ process_runs() {
   if command -v pgrep >/dev/null; then
     _q=$(printf '%s\n' "$_n" | sed 's/[.+]/\\&/g')
     _r=0; _o=$(pgrep -x "$_q" 2>&1) || _r=$?
-    case $_r-$_o in 0-*) _o=$(echo $_o) ;; 1-) ;; *) printf '%s\n' "$_o" >&2; return 126 ;; esac
+    case $_r-$_o in 0-?* | 1-) ;; *) printf '%s\n' "$_o" >&2; return 126 ;; esac
   else
     _o=$(ps -e -o pid= -o comm=) || exit 126
-    _r=0
-    _o=$(printf '%s\n' "$_o" | _n=$_n awk '
-      $2 == ENVIRON["_n"] { printf "%s ", $1; f = 1 } END { exit !f }') || _r=1
+    _o=$(printf '%s\n' "$_o" | _n=$_n awk '$2 == ENVIRON["_n"] { print $1 }') || exit 126
   fi
-  if [ "$_r" = 1 ]; then printf 'no process %s\n' "$1"; return 1; fi
-  printf 'process %s: %s\n' "$1" "$_o"
+  _own=
+  for _pid in $_o; do
+    if _process_counts "$_pid"; then _own=${_own:+$_own }$_pid; fi
+  done
+  if [ -z "$_own" ]; then printf 'no process %s\n' "$1"; return 1; fi
+  printf 'process %s: %s\n' "$1" "$_own"
+}
+_process_counts() {
+  # PID: is it neither a zombie nor in a container? In doubt it counts. A zombie
+  # with further threads still works, and a service may have its own process ids
+  _kind=$(awk '$1 == "State:" { state = $2 } $1 == "Threads:" { threads = $2 }
+    $1 == "NSpid:" { ids[FILENAME] = NF }
+    END { if (state == "Z" && threads < 2) print "zombie"
+      else if (ids[ARGV[2]] > ids[ARGV[1]]) print "apart" }' /proc/self/status "/proc/$1/status" 2>/dev/null) || return 0
+  # Kernels before 4.1 have no NSpid.
+  if [ -z "$_kind" ] && _ids=$(readlink "/proc/$1/ns/pid" 2>/dev/null); then
+    [ "$_ids" = "$(readlink /proc/self/ns/pid)" ] || _kind=apart
+  fi
+  case $_kind in
+  zombie) return 1 ;;
+  apart) _unit=$(grep -E ':/system\.slice(/[^/]*\.slice)*/[^/]*\.service$' "/proc/$1/cgroup" 2>/dev/null) &&
+    ! grep -qF "$_unit" /proc/self/cgroup ;;
+  esac
 }
 _program_is_executable() {
   # NAME: is there such a program, in PATH or at this path? Prints its path. `command -v`
