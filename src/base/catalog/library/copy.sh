@@ -30,21 +30,30 @@ copy_write() {
   _sum=$(sha256sum <"$_d/new")
   if [ "${_sum%% *}" != "${2%% *}" ]; then echo 'the file has changed on its node meanwhile' >&2; exit 1; fi
   if [ -e "$_f" ]; then
-    (umask 077 && mkdir -p "${_f%/*}/.hawiz-old")
-    cp -p "$_f" "${_f%/*}/.hawiz-old/"
-  else (umask 077 && : >"$_f"); fi
+    (umask 077 && mkdir -p "${_f%/*}/.hawiz-old" && _copy_enter_old "$_f" && rm -f "./${_f##*/}" && cp -p "$_f" .)
+  else (umask 077 && set -C && : >"$_f"); fi
   [ ! -e "$_f.hawiz-old" ] ||
     echo "note: an earlier hawiz left $_f.hawiz-old; remove it if a program reads all files of that folder" >&2
   chown "$_owner" "$_f"
   chmod "${_mode%% *}" "$_f"
   file_write
 }
+_copy_enter_old() {
+  # FILE, by its real name: enters the folder of its old version. Ends the script if that
+  # is a link, or has another owner than the new folder $_d. Once entered, it cannot be exchanged
+  cd -P "${1%/*}/.hawiz-old" || exit 125
+  if [ "$(pwd -P)" != "${1%/*}/.hawiz-old" ] || [ "$(stat -c %u .)" != "$(stat -c %u "$_d")" ]; then
+    printf '%s/.hawiz-old is a link, or belongs to another user: remove it\n' "${1%/*}" >&2; exit 125
+  fi
+}
 copy_undo() {
   # FILE BEFORE: brings the old file back, or removes the copy if there was none
+  _links_are_safe "$1" >&2 || exit 125
   _f=$(readlink -f "$1")
   _was=$(printf '%s\n' "$2")
   if [ "$_was" = absent ]; then rm -f "$_f"; return; fi
   _kept=${_f%/*}/.hawiz-old/${_f##*/}
+  if [ -L "${_kept%/*}" ]; then printf '%s is a link: remove it\n' "${_kept%/*}" >&2; return 125; fi
   if [ "$(copy_state "$_kept")" != "$_was" ]; then
     printf '%s is not the old file\n' "$_kept" >&2
     return 1

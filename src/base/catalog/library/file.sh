@@ -21,6 +21,7 @@ file_before() {
 file_open() {
   # FILE: $_f is its real name, $_d a folder beside it (so that room is tried)
   # with its text in `now`
+  _links_are_safe "$1" >&2 || exit 125
   _f=$(readlink -f "$1")
   _d=$(mktemp -d "${_f%/*}/.hawiz.XXXXXX" 2>/dev/null || mktemp -d)
   trap 'rm -rf "$_d"' EXIT
@@ -33,13 +34,37 @@ file_write() {
 }
 file_fits() {
   # FILE: may it be changed? 1: no, and why. 4: not before its folder is there
-  _f=$(readlink -f "$1") || { printf 'there is no folder for %s\n' "$1"; return 4; }
+  _links_are_safe "$1" || return 1
+  _f=$(readlink -f "$1") || { _no_folder_for "$1"; return 4; }
   if [ -e "$_f" ]; then
     if [ ! -f "$_f" ]; then printf '%s is no file\n' "$1"; return 1; fi
     may_change "$_f"
   elif [ -d "${_f%/*}/" ]; then may_change "${_f%/*}/"
-  else printf 'there is no folder for %s\n' "$1"; return 4
+  else _no_folder_for "$1"; return 4
   fi
+}
+_no_folder_for() {
+  # FILE: prints why it cannot be created
+  if [ -L "$1" ]; then printf '%s is a link to %s, whose folder does not exist\n' "$1" "$(readlink "$1")"
+  else printf 'there is no folder for %s\n' "$1"
+  fi
+}
+_links_are_safe() {
+  # PATH [DEPTH]: may the links on the way be followed for writing? Prints why not. The link
+  # of another user may lead only to what that user owns
+  [ "${2-0}" -lt 40 ] || { printf '%s leads through too many links\n' "$1"; return 1; }
+  _way=$1
+  while [ -n "$_way" ]; do
+    if [ -L "$_way" ]; then
+      _by=$(stat -c %u "$_way") && _to=$(readlink "$_way") || { printf '%s cannot be read\n' "$_way"; return 1; }
+      case $_to in /*) ;; *) _to=${_way%/*}/$_to ;; esac
+      if [ "$_by" != 0 ] && [ "$_by" != "$(id -u)" ] && [ "$_by" != "$(stat -L -c %u "$_way" 2>/dev/null)" ]; then
+        printf '%s is a link of user %s to %s, which is not theirs: remove it\n' "$_way" "$_by" "$_to"; return 1
+      fi
+      (_links_are_safe "$_to" $((${2-0} + 1))) || return 1
+    fi
+    case $_way in */*) _way=${_way%/*} ;; *) _way= ;; esac
+  done
 }
 file_edit() {
   # FILE EDITOR WORD...: the file as the editor prints it. A last line without an

@@ -39,13 +39,15 @@ disowned() {
 }
 record_write() {
   # RECORD NODE: makes standard input the record, whole or not at all, and
-  # lasting
-  _d=${1%/*}/ _n=$1.new-$2
+  # lasting. Others may write to the folder, so the new file has an unknown name
+  # and must not exist (`set -C`)
+  _links_are_safe "${1%/*}" >&2 || exit 125
   umask 022
-  mkdir -p "$_d"
+  mkdir -p "${1%/*}/"
+  _n=$(mktemp -u "$1.new-$2.XXXXXXXXXX")
   trap 'rm -f "$_n"' EXIT
   trap 'exit 130' HUP INT TERM
-  dd of="$_n" conv=fsync 2>/dev/null
+  (set -C; { dd conv=fsync 2>/dev/null; } >"$_n")
   mv -f "$_n" "$1"
   record_lasts "$1"
 }
