@@ -7,7 +7,6 @@
 
 use super::gate::GateState;
 use super::look::final_codes;
-use super::proof::is_proven_by;
 use super::together::group;
 use super::{Engine, LookRequest};
 use crate::node_client::NextLook;
@@ -47,7 +46,7 @@ impl<'a> Engine<'a> {
                 let mut next = self.next_looks(node, self.plan.stages[self.position.stage].steps.len() - later.len());
                 // The proof uses the answers that it has already.
                 next.retain(|(_, look, purpose, _)| {
-                    *purpose != LookPurpose::Proof || !looks.iter().any(|(_, known, ..)| is_proven_by(look, known))
+                    *purpose != LookPurpose::Proof || !looks.iter().any(|(_, known, ..)| self.plan.is_same_question(look, known))
                 });
                 looks.extend(next);
             }

@@ -12,7 +12,6 @@
 
 use super::look::{LookResult, evidence};
 use super::{Engine, EngineResult, Halt};
-use crate::catalog::network;
 use crate::plan::{Fence, Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
 use crate::question::{Answer, Question};
 use crate::records::event::{Event, PeerStatus};
@@ -44,13 +43,6 @@ pub(crate) fn combine_checks(looks: impl IntoIterator<Item = (String, Option<Loo
         (false, _) => PeerStatus::Active(active.join("; ")),
         (true, false) => PeerStatus::CannotTell(undecided.join("; ")),
     }
-}
-
-/// Whether a check of `inactive` is true whenever this verification of a change is true on the same node.
-pub(super) fn is_proven_by(check: &Look, verification: &Look) -> bool {
-    let are_of_catalog = !check.kind.is_script() && !verification.kind.is_script();
-    let is_absence = check.not && !verification.not && network::is_opposite(&verification.command, &check.command);
-    check == verification || are_of_catalog && is_absence
 }
 
 impl Engine<'_> {
@@ -293,7 +285,7 @@ impl Engine<'_> {
     fn reuse_verification(&mut self, step: &Step, node: &str, look: &Look) -> EngineResult<Option<LookResult>> {
         let recent = self.peers.verified.iter().filter(|(at, _)| self.clock.now().saturating_sub(*at) < MAX_CHECK_AGE);
         let mut verified = recent.flat_map(|(_, verified)| verified);
-        let Some(same) = verified.find(|v| v.node == node && is_proven_by(look, &v.look)) else { return Ok(None) };
+        let Some(same) = verified.find(|v| v.node == node && self.plan.is_same_question(look, &v.look)) else { return Ok(None) };
         let LookResult { reply, output, .. } = same.result.clone();
         let (result, taken) = self.look_request(step, node, &same.look, LookPurpose::Proof).into_result(reply, output);
         self.record(Event::Looked(taken))?;

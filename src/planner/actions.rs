@@ -49,6 +49,7 @@ impl Planner<'_> {
                     let made = look(def, scope, pb);
                     let mut l = self.accept(made, &def.span)?;
                     feed(&mut l.command);
+                    self.note_check_fact(def, &l, scope);
                     looks.push((location(&scope.on), l));
                 }
                 let true_on = step.true_on.as_ref().map_or(TrueOn::All, |t| t.value);
@@ -105,8 +106,22 @@ impl Planner<'_> {
             None => Some(None),
             Some(def) => {
                 let made = look(def, scope, pb);
-                self.accept(made, &def.span).map(Some)
+                let look = self.accept(made, &def.span)?;
+                self.note_check_fact(def, &look, scope);
+                Some(Some(look))
             }
+        }
+    }
+
+    fn note_check_fact(&mut self, def: &LookDef, look: &Look, scope: &Scope) {
+        self.note_fact(look, def.check.fact_if_false(scope).filter(|_| def.not), scope);
+    }
+
+    fn note_fact(&mut self, look: &Look, fact: Option<plan::Fact>, scope: &Scope) {
+        // Reading the parameters again has noted their run-time values again.
+        scope.take_runtime_vars();
+        if let Some(fact) = fact.filter(|_| !self.out.facts.iter().any(|(known, _)| known == look)) {
+            self.out.facts.push((look.clone(), fact));
         }
     }
 
@@ -199,6 +214,9 @@ impl Planner<'_> {
             tty: false,
             kind: kind.clone(),
         };
+        if let Some(done) = &change.done {
+            self.note_fact(done, action.fact_if_done(scope), scope);
+        }
         Some((change, default_exclusive))
     }
 

@@ -135,6 +135,7 @@ struct PlanExtras {
     /// The guard of the current change, then the guards of all changes.
     guard: Option<plan::Look>,
     guards: Vec<plan::Guard>,
+    facts: Vec<(plan::Look, plan::Fact)>,
     /// The source of the current `copy`.
     copy: Option<copy::CopySource>,
     /// Ids of the stages with a `done`, and its place.
@@ -358,6 +359,7 @@ impl Planner<'_> {
             moving: if exclusive { std::mem::take(&mut self.out.moving) } else { Vec::new() },
             alive,
             guards: std::mem::take(&mut self.out.guards),
+            facts: std::mem::take(&mut self.out.facts),
             paths: std::mem::take(&mut self.out.paths),
             addresses: std::mem::take(&mut self.out.addresses),
             rto,

@@ -80,3 +80,31 @@ fn a_plan_defines_what_only_the_check_after_its_rollback_calls() {
         whole["plan"]["functions"].as_array().expect("a list").iter().filter_map(|f| f[0].as_str()).collect();
     assert!(names.contains(&"service_is"), "{names:?}");
 }
+
+#[test]
+fn only_the_same_address_on_any_interface_is_the_question_of_a_removed_one() {
+    let check = |name: &str, check: &str| format!("name = '{name}'\ncheck.{check}");
+    let cluster = crate::support::TestCluster::new(&crate::support::one_node(&[
+        "name = 'Remove'\nrun.ip-del = { address = '10.0.0.7' }",
+        &check("same", "not.ip-present = { address = '10.0.0.7' }"),
+        &check("other address", "not.ip-present = { address = '10.0.0.70' }"),
+        &check("one interface", "not.ip-present = { address = '10.0.0.7', dev = 'eth0' }"),
+        &check("opposite", "ip-present = { address = '10.0.0.7' }"),
+    ]));
+    let printed = cluster.hawiz(&["plan", "activate", "--on", "a", "--format", "json"]).exits_with(0);
+    let mut json: serde_json::Value = serde_json::from_str(&printed.out).expect("a plan in JSON");
+    let answers = |json: &serde_json::Value| -> Vec<bool> {
+        use hawiz::plan::{Plan, StepKind};
+        let plan: Plan = serde_json::from_value(json["plan"].clone()).expect("a plan");
+        let look = |step: &hawiz::plan::Step| match &step.what {
+            StepKind::Check(check) => check.looks[0].1.clone(),
+            StepKind::Change(change) => change.done.clone().expect("`ip-del` has a check"),
+            StepKind::Manual(_) => unreachable!("there is no manual step"),
+        };
+        let looks: Vec<_> = plan.steps().map(look).collect();
+        looks[1..].iter().map(|look| plan.is_same_question(look, &looks[0])).collect()
+    };
+    assert_eq!(answers(&json), [true, false, false, false]);
+    json["plan"].as_object_mut().expect("a plan").remove("facts");
+    assert_eq!(answers(&json), [false; 4], "a plan of an older release repeats the check");
+}

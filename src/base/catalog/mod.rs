@@ -44,6 +44,7 @@ pub use resource::Resource;
 pub use service::{RESOLVES, Unit, unit_file, units};
 pub use storage::{Link, Mount, Mounted, Resolves, Umount, Writable};
 
+use crate::plan::Fact;
 use crate::shell::{Value, Word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -310,6 +311,24 @@ impl Check {
         match self {
             Check::Sh(text) => Some(text),
             Check::Output(output) => Some(&output.sh),
+            _ => None,
+        }
+    }
+
+    /// What the check shows if it is false.
+    pub fn fact_if_false(&self, fill: &dyn ParamResolver) -> Option<Fact> {
+        match self {
+            Check::IpPresent(Present { address, dev: None }) => network::absent(address, fill),
+            _ => None,
+        }
+    }
+}
+
+impl Action {
+    /// What the change's own check shows if it is true.
+    pub fn fact_if_done(&self, fill: &dyn ParamResolver) -> Option<Fact> {
+        match self {
+            Action::IpDel(Del { address, .. }) => network::absent(address, fill),
             _ => None,
         }
     }

@@ -10,7 +10,8 @@
 
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver, Recipe, RecipeUndo};
-use crate::shell::{ShellCommand, Value, Word};
+use crate::plan::Fact;
+use crate::shell::{Value, Word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -213,13 +214,10 @@ pub(super) fn del(p: &Del, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     })
 }
 
-/// Whether the first command is the check of `ip-del`, and the second one `ip-present` for the same address on any interface. Both read
-/// the same list, so the second one is false if the first one is true.
-pub fn is_opposite(gone: &ShellCommand, present: &ShellCommand) -> bool {
-    let text = gone.text.to_display();
-    text.contains("address_gone ")
-        && text.replace("address_gone ", "address_on ") == present.text.to_display()
-        && (&gone.binds, &gone.wants) == (&present.binds, &present.wants)
+/// The fact that no interface has this address, if the address is known when planning.
+pub(super) fn absent(address: &Param, fill: &dyn ParamResolver) -> Option<Fact> {
+    let address = CheckedParams::new(fill).take_param("address", address, ParamShape::Address).ok()??;
+    Some(Fact::AddressAbsent(address.into()))
 }
 
 /// Checks from one node whether another one answers at its own address. An answer is a sign of life. No answer proves nothing,
@@ -227,20 +225,4 @@ pub fn is_opposite(gone: &ShellCommand, present: &ShellCommand) -> bool {
 pub fn sign_of_life(address: &Word) -> Value {
     let address = String::from_utf8_lossy(&address.quoted()).into_owned();
     Value::from(format!("ping -c 1 -W 1 {address} >/dev/null 2>&1 && echo {address} answers ping"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_same_address_on_any_interface_is_the_opposite_of_a_removed_one() {
-        let command = |text: &str| ShellCommand { text: text.into(), ..ShellCommand::default() };
-        let gone = command("address_gone 10.0.0.7");
-        assert!(is_opposite(&gone, &command("address_on 10.0.0.7")));
-        for other in ["address_on 10.0.0.70", "address_on 10.0.0.7 eth0", "address_gone 10.0.0.7", "mounted /srv"] {
-            assert!(!is_opposite(&gone, &command(other)), "{other}");
-        }
-        assert!(!is_opposite(&command("mounted /srv"), &command("mounted /srv")));
-    }
 }

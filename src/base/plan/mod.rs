@@ -9,6 +9,7 @@
 
 mod check;
 mod concerns;
+mod fact;
 mod failover;
 mod look;
 mod node;
@@ -19,6 +20,7 @@ mod step;
 
 pub use check::{Check, TrueOn};
 pub use concerns::brings;
+pub use fact::Fact;
 pub use failover::{DOWN, Failover, Fence, MAYBE_DOWN, PreflightSet, describe};
 pub use look::{ExitMeaning, Look, LookAnswer, LookPurpose};
 pub use node::{Connection, Node, SshLogin};
@@ -119,6 +121,9 @@ pub struct Plan {
     /// outside the stages, because a gate's digest covers only what is done.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guards: Vec<Guard>,
+    /// What looks show if they are true.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub facts: Vec<(Look, Fact)>,
     /// Paths that the plan mounts, unmounts, links or copies. hawiz's own state must not be below
     /// them.
     #[serde(default)]
