@@ -9,6 +9,7 @@
 //! change.
 
 use super::undo_and_check;
+use crate::catalog::Note;
 use crate::attempt::Attempt;
 use crate::look::LookResult;
 use crate::plan::{ExitMeaning, Look, LookAnswer, LookPurpose, Step, StepKind, Undo};
@@ -179,8 +180,7 @@ impl Engine<'_> {
         // A host that has not heard that an address is back will learn it soon. All other notes of
         // an undo are lasting differences.
         let steps = self.state.steps.values().filter(|s| s.node == node && s.undone == Some(Outcome::Undone));
-        let differences = steps.flat_map(|s| &s.noted).filter_map(|note| note.strip_prefix("note: "));
-        let differences: Vec<&str> = differences.filter(|note| !note.starts_with("not announced")).collect();
+        let differences: Vec<&str> = steps.flat_map(|s| &s.noted).filter_map(|line| Note::read(line)?.lasting()).collect();
         match unseen.as_slice() {
             [] if !differences.is_empty() => {
                 format!("undone, but not all is as it was before: {}", differences.join("; "))
