@@ -77,7 +77,7 @@ impl ResumeDryRun<'_> {
             guards: Vec::new(),
             fences: Vec::new(),
             moving: Vec::new(),
-facts: Vec::new(),
+            facts: Vec::new(),
             ..plan.clone()
         };
         self.dry_run(&undo_plan).run(common, false, None)

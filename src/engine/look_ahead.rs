@@ -46,7 +46,8 @@ impl<'a> Engine<'a> {
                 let mut next = self.next_looks(node, self.plan.stages[self.position.stage].steps.len() - later.len());
                 // The proof uses the answers that it has already.
                 next.retain(|(_, look, purpose, _)| {
-                    *purpose != LookPurpose::Proof || !looks.iter().any(|(_, known, ..)| self.plan.is_same_question(look, known))
+                    *purpose != LookPurpose::Proof
+                        || !looks.iter().any(|(_, known, ..)| self.plan.is_same_question(look, known))
                 });
                 looks.extend(next);
             }

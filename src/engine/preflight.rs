@@ -72,7 +72,12 @@ impl Engine<'_> {
     fn is_source_untouched(&self) -> bool {
         let plan = self.plan;
         let of_target = |stage: &&crate::plan::Stage| stage.of.is_some() && stage.of == plan.target;
-        let before = plan.stages.iter().take_while(|s| !of_target(s)).flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))).enumerate();
+        let before = plan
+            .stages
+            .iter()
+            .take_while(|s| !of_target(s))
+            .flat_map(|stage| stage.steps.iter().map(move |step| (stage, step)))
+            .enumerate();
         plan.source().is_some()
             && !self.peers.target_started
             && before

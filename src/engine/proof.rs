@@ -285,7 +285,9 @@ impl Engine<'_> {
     fn reuse_verification(&mut self, step: &Step, node: &str, look: &Look) -> EngineResult<Option<LookResult>> {
         let recent = self.peers.verified.iter().filter(|(at, _)| self.clock.now().saturating_sub(*at) < MAX_CHECK_AGE);
         let mut verified = recent.flat_map(|(_, verified)| verified);
-        let Some(same) = verified.find(|v| v.node == node && self.plan.is_same_question(look, &v.look)) else { return Ok(None) };
+        let Some(same) = verified.find(|v| v.node == node && self.plan.is_same_question(look, &v.look)) else {
+            return Ok(None);
+        };
         let LookResult { reply, output, .. } = same.result.clone();
         let (result, taken) = self.look_request(step, node, &same.look, LookPurpose::Proof).into_result(reply, output);
         self.record(Event::Looked(taken))?;

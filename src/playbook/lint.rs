@@ -110,7 +110,9 @@ pub(crate) fn warn_about_check(key: &str, not: bool, text: &str, span: &Range<us
     if not && hidden_failures::has_pipe(text) {
         r.warn(
             span,
-            format!("`{key}.sh`: the failure of a command before a pipe is not noticed, and with `not` it counts as true"),
+            format!(
+                "`{key}.sh`: the failure of a command before a pipe is not noticed, and with `not` it counts as true"
+            ),
             use_output(key),
         );
     }

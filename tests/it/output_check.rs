@@ -31,7 +31,13 @@ fn only_the_output_of_a_script_that_succeeds_proves_a_node_inactive() {
         cluster.write_file("w/b/tool", tool);
         let ended = cluster.hawiz(&["activate", "--on", "a", "--yes"]);
         let started = cluster.trace("a") == ["start"];
-        assert_eq!((ended.code == Some(0), started), (is_proven, is_proven), "{check} {tool}\n{}{}", ended.out, ended.err);
+        assert_eq!(
+            (ended.code == Some(0), started),
+            (is_proven, is_proven),
+            "{check} {tool}\n{}{}",
+            ended.out,
+            ended.err
+        );
     }
 }
 

@@ -13,7 +13,11 @@ pub enum Note<'a> {
 
 impl<'a> Note<'a> {
     pub fn read(line: &'a str) -> Option<Note<'a>> {
-        if line.starts_with(ANNOUNCEMENT) { Some(Note::Unannounced) } else { line.strip_prefix("note: ").map(Note::Lasting) }
+        if line.starts_with(ANNOUNCEMENT) {
+            Some(Note::Unannounced)
+        } else {
+            line.strip_prefix("note: ").map(Note::Lasting)
+        }
     }
 
     pub fn lasting(self) -> Option<&'a str> {

@@ -116,7 +116,11 @@ impl Plan {
     /// Checks that are made before the source of a failover gives up, and again at their turn: those with `early = true`,
     /// and those at the head of the target's activation that cannot depend on another change of the failover.
     pub fn preflight_checks(&self) -> Vec<&Step> {
-        self.steps_after_source_changes().into_iter().filter(|(.., is_early)| *is_early).map(|(_, step, _)| step).collect()
+        self.steps_after_source_changes()
+            .into_iter()
+            .filter(|(.., is_early)| *is_early)
+            .map(|(_, step, _)| step)
+            .collect()
     }
     /// Checks that can end the run only when there is no service: after the first change of the source, and before the last
     /// change of the target's activation. A later check is named only if it has asked to be early.

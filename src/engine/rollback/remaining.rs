@@ -9,8 +9,8 @@
 //! change.
 
 use super::undo_and_check;
-use crate::catalog::Note;
 use crate::attempt::Attempt;
+use crate::catalog::Note;
 use crate::look::LookResult;
 use crate::plan::{ExitMeaning, Look, LookAnswer, LookPurpose, Step, StepKind, Undo};
 use crate::records::event::{Outcome, PeerStatus};
@@ -180,7 +180,8 @@ impl Engine<'_> {
         // A host that has not heard that an address is back will learn it soon. All other notes of
         // an undo are lasting differences.
         let steps = self.state.steps.values().filter(|s| s.node == node && s.undone == Some(Outcome::Undone));
-        let differences: Vec<&str> = steps.flat_map(|s| &s.noted).filter_map(|line| Note::read(line)?.lasting()).collect();
+        let differences: Vec<&str> =
+            steps.flat_map(|s| &s.noted).filter_map(|line| Note::read(line)?.lasting()).collect();
         match unseen.as_slice() {
             [] if !differences.is_empty() => {
                 format!("undone, but not all is as it was before: {}", differences.join("; "))

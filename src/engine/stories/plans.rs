@@ -196,7 +196,7 @@ pub fn plan(stages: Vec<Stage>) -> Plan {
         off: Vec::new(),
         fences: Vec::new(),
         moving: Vec::new(),
-facts: Vec::new(),
+        facts: Vec::new(),
         guards: Vec::new(),
         alive: Vec::new(),
         paths: Vec::new(),

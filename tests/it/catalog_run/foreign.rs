@@ -44,7 +44,8 @@ fn the_old_version_of_a_copy_is_not_kept_behind_a_link() {
     let scripts = ScriptDir::new(shells()[0]);
     let (file, other) = (scripts.file("share/conf", "old\n"), scripts.file("etc/conf", "mine\n"));
     symlink(other.parent().expect("a folder"), scripts.dir.join("share/.hawiz-old")).expect("a link");
-    let text = format!("state=$(copy_state {0}); base64 <{0} | copy_write {1} \"$state\"", other.display(), file.display());
+    let text =
+        format!("state=$(copy_state {0}); base64 <{0} | copy_write {1} \"$state\"", other.display(), file.display());
     let ended = scripts.run(&with_library_functions(&text.into()).to_display());
     assert!(ended.code == 125 && ended.err.contains(".hawiz-old is a link"), "{ended:?}");
     assert_eq!((scripts.read("share/conf"), scripts.read("etc/conf")), ("old\n".into(), "mine\n".into()));
@@ -58,7 +59,8 @@ fn a_link_of_another_user_to_a_file_that_is_not_theirs_is_refused() {
     symlink("theirs", scripts.dir.join("ours")).expect("a link");
     // Only root can give a link away.
     let stat = program_path("stat");
-    scripts.add_stub("stat", &format!("case $* in '-c %u '*/theirs) echo 4002 ;; *) {} \"$@\" ;; esac", stat.display()));
+    scripts
+        .add_stub("stat", &format!("case $* in '-c %u '*/theirs) echo 4002 ;; *) {} \"$@\" ;; esac", stat.display()));
     let add = recipe(&format!("line-in-file = {{ path = '{}/ours', line = 'x' }}", scripts.dir.display()));
     assert_eq!(scripts.run(&guard(&add)).code, 1);
     let ended = scripts.run(&add.run.to_display());

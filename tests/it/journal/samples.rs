@@ -209,7 +209,7 @@ pub fn plan() -> Plan {
         off: Vec::new(),
         fences: Vec::new(),
         moving: Vec::new(),
-facts: Vec::new(),
+        facts: Vec::new(),
         guards: Vec::new(),
         alive: Vec::new(),
         paths: vec![Value::from("/install")],

@@ -146,7 +146,7 @@ pub fn bare(stages: Vec<Stage>) -> Plan {
         off: Vec::new(),
         fences: Vec::new(),
         moving: Vec::new(),
-facts: Vec::new(),
+        facts: Vec::new(),
         guards: Vec::new(),
         alive: Vec::new(),
         paths: vec![],
