@@ -261,7 +261,7 @@ impl Planner<'_> {
             implied_by,
             if_reachable: false,
             prefer: step.prefer,
-            reverses: step.reverses.iter().filter_map(|of| self.reversed_step_id(stage_id, of)).collect(),
+            reverses: step.reverses.iter().flat_map(|of| self.reversed_step_ids(stage_id, of)).collect(),
         });
     }
 
@@ -285,12 +285,22 @@ impl Planner<'_> {
         cast.lost.iter().chain(&cast.off).filter(counts).count()
     }
 
-    /// Returns the id of the step that `reverses` names, in the same procedure.
-    fn reversed_step_id(&mut self, stage_id: &str, of: &Located<String>) -> Option<String> {
+    /// Returns the ids of the step that `reverses` names: in the same procedure, or wherever this plan has used another one so far.
+    fn reversed_step_ids(&mut self, stage_id: &str, of: &Located<String>) -> Vec<String> {
+        let form = "STAGE/STEP, or PROCEDURE/STAGE/STEP for a step of another procedure";
+        if let Some((name, step)) = of.split_once('/').filter(|(_, step)| step.contains('/')) {
+            // An included playbook may name a step that the including one has left out.
+            if self.pb.left_out.is_empty() {
+                self.has_step(name, step, &of.span, form);
+            }
+            let is_named = |id: &&String| **id == of.value || id.ends_with(&format!("/{}", of.value));
+            let mut ids: Vec<String> = self.out.changes.iter().filter(is_named).cloned().collect();
+            ids.sort();
+            return ids;
+        }
         let proc = stage_id.rsplit_once('/').map_or("", |(proc, _)| proc);
         let name = proc.rsplit('/').next().unwrap_or_default();
-        let form = "STAGE/STEP: the ids of a stage and of its step";
-        self.has_step(name, &of.value, &of.span, form).then(|| format!("{proc}/{}", of.value))
+        self.has_step(name, &of.value, &of.span, form).then(|| format!("{proc}/{}", of.value)).into_iter().collect()
     }
 
     /// Returns the id of the step that `implied-by` names, if this plan has it as an earlier change.

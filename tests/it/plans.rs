@@ -108,3 +108,23 @@ fn only_the_same_address_on_any_interface_is_the_question_of_a_removed_one() {
     json["plan"].as_object_mut().expect("a plan").remove("facts");
     assert_eq!(answers(&json), [false; 4], "a plan of an older release repeats the check");
 }
+
+#[test]
+fn a_step_reverses_one_of_another_procedure_if_the_plan_has_it() {
+    let cluster = crate::support::TestCluster::new("");
+    let reversed = |include: &str, args: &[&str]| -> Vec<serde_json::Value> {
+        cluster.write_file("own.toml", &format!("format = 1\ntitle = 'Own'\ninclude = {include}\n"));
+        let site = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/postgres/hawiz.toml");
+        let more = ["--site", site, "--playbook", "./own.toml", "--format", "json"];
+        let printed = cluster.hawiz(&[&["plan"], args, &more].concat()).exits_with(0);
+        let json: serde_json::Value = serde_json::from_str(&printed.out).expect("a plan in JSON");
+        let stages = json["plan"]["stages"].as_array().expect("a plan has stages");
+        let steps = stages.iter().flat_map(|stage| stage["steps"].as_array().expect("a stage has steps"));
+        steps.filter_map(|step| step["reverses"].get(0).cloned()).collect()
+    };
+    let stop = serde_json::Value::from("deactivate/stop-the-primary-target/stop");
+    let (failover, rejoin) = (["failover", "--from", "db1", "--to", "db2"], ["rejoin", "--on", "db1"]);
+    assert!(reversed("'postgres'", &failover).contains(&stop));
+    assert!(!reversed("'postgres'", &rejoin).contains(&stop));
+    assert!(!reversed("{ file = 'postgres', without = ['failover', 'deactivate'] }", &rejoin).contains(&stop));
+}
