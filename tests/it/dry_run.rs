@@ -376,3 +376,74 @@ undo.sh = 'rm "$w/b/started"'
     assert!(second.status.success(), "{}", String::from_utf8_lossy(&second.stderr));
     assert!(cluster.dir.join("w/b/started").exists() && !cluster.dir.join("w/b/told").exists());
 }
+
+/// Runs a playbook of one node for real and as a printed script. Returns the exit code and the trace, which must be the same.
+fn same_in_run_and_script(steps: &[&str]) -> (Option<i32>, Vec<String>) {
+    let cluster = TestCluster::new(&crate::support::one_node(steps));
+    cluster.write_one_node_site();
+    let real = (cluster.hawiz(&["activate", "--on", "a", "--yes"]).code, cluster.trace("a"));
+    cluster.reset();
+    let script = cluster.hawiz(&["plan", "activate", "--on", "a", "--format", "sh"]).exits_with(0);
+    cluster.write_file("script", &script.out);
+    let out = Command::new("sh").arg(cluster.dir.join("script")).stdin(Stdio::null()).output().expect("sh");
+    assert_eq!((out.status.code(), cluster.trace("a")), real, "{steps:?}\n{}", String::from_utf8_lossy(&out.stderr));
+    real
+}
+
+#[test]
+fn the_script_has_the_result_of_a_run_for_these_keys() {
+    use crate::support::step;
+    let (pause, work) = (step("Pause", "temporary = true"), step("Work", "within = '0s'"));
+    let script = |text: &str, more: &str| format!("name = 'Own'\nrun.sh = '{text}'\nundo.none = 'a test'\n{more}");
+    let check = |text: &str, more: &str| format!("name = 'Check'\ncheck.sh = '{text}'\n{more}");
+    let remove = |file: &str, more: &str| script(&format!("rm \"$w/a/{file}\""), more);
+    let stuck = pause.replace("rm -f", "false; rm -f");
+    let cases: [(&[&str], i32, &[&str]); 10] = [
+        (&[&pause, &work], 0, &["pause", "work", "undo-pause"]),
+        (&[&pause, &script("false", ""), &work], 6, &["pause", "undo-pause"]),
+        (&[&pause, &remove("pause", "reverses = 'go/pause'")], 0, &["pause"]),
+        (&[&stuck], 8, &["pause", "undo-pause"]),
+        (&[&work, &remove("work", "reverses = 'go/work'")], 0, &["work"]),
+        (&[&work, &check("rm \"$w/a/work\"", "")], 6, &["work"]),
+        (&[&work, &check("false", "implied-by = 'activate/go/work'")], 0, &["work"]),
+        (&[&check("true", "true-on = 'none'"), &work], 4, &[]),
+        (&[&step("Work", "verify.sh = 'false'\nwithin = '0s'\nretry = { tries = 2, wait = '0s' }")], 6, &["work"]),
+        (
+            &[&work, "name = 'Line'\nrun.line-in-file = { path = '/no/such/folder/f', line = 'x' }\nearly = false"],
+            6,
+            &["work"],
+        ),
+    ];
+    for (steps, code, trace) in cases {
+        assert_eq!(same_in_run_and_script(steps), (Some(code), trace.iter().map(|t| t.to_string()).collect()));
+    }
+    // A guard refuses before the first change.
+    let refused = same_in_run_and_script(&[
+        &script(": >/dev/null", ""),
+        "name = 'Line'\nrun.line-in-file = { path = '/proc', line = 'x' }",
+    ]);
+    assert_eq!(refused.0, Some(4));
+}
+
+#[test]
+fn the_parts_of_a_failover_check_early_and_undo_a_temporary_change() {
+    use crate::support::step;
+    let text = format!(
+        "format = 1\ntitle = 'T'\n[inputs]\nw = {{}}\n[[deactivate]]\nstage = 'Stop'\n[[deactivate.step]]\n{}\
+         [[deactivate.step]]\n{}[[activate]]\nstage = 'Start'\n[[activate.step]]\nname = 'is fit'\n\
+         check.sh = 'test ! -e \"$w/b/unfit\"'\n[[activate.step]]\n{}",
+        step("Pause", "temporary = true"),
+        step("Stop", ""),
+        step("Start", ""),
+    );
+    let cluster = TestCluster::new(&text);
+    let script = cluster.hawiz(&["plan", "failover", "--from", "a", "--to", "b", "--format", "sh"]).exits_with(0);
+    run_pasted(&cluster, script.out.as_bytes(), &[]);
+    assert_eq!(cluster.trace("a"), ["pause", "stop", "undo-pause"]);
+    cluster.write_file("w/b/unfit", "");
+    let part = |number: &str| {
+        Command::new("sh").arg(cluster.dir.join("pasted.sh")).env("hawiz_part", number).output().expect("sh")
+    };
+    assert_eq!(part("1").status.code(), Some(4), "the first part refuses, before the source stops");
+    assert!(String::from_utf8_lossy(&part("3").stderr).ends_with("temporary changes of earlier parts, run part 4.\n"));
+}

@@ -6,12 +6,14 @@
 //! shown as `$name`, with the step that provides them. In the other formats, quoted text of several lines is indented; use `sh`
 //! for pasting.
 
-pub mod failover;
+pub mod effects;
+mod failover;
 pub mod header;
 pub mod markdown;
 pub mod parts;
 pub mod printed_values;
 pub mod shell;
+mod shell_ending;
 pub mod status;
 pub mod text;
 

@@ -1,9 +1,10 @@
 //! Divides a plan into parts. A part is a sequence of steps on one node, so that it can be pasted there.
 //!
 //! Invariant: the parts in their order are the plan in its order, with each step once (a check on several nodes once a node).
+//! As in a run, preflight checks and guards come before them, and the undo of temporary changes after them.
 
 use super::status::{proof_before, proofs};
-use crate::plan::{Check, Location, Look, Plan, Stage, Step, StepKind, TrueOn};
+use crate::plan::{Check, Location, Look, OnFailure, Plan, Stage, Step, StepKind, TrueOn, Undo, brings};
 use crate::shell::{ShellCommand, variable_name};
 use crate::ui::labels::node_name;
 
@@ -13,6 +14,12 @@ pub(crate) enum PartItem<'a> {
     /// A check on several nodes, as it is made on one of them.
     Report(&'a Step, &'a Check, &'a Location, &'a Look),
     Remark(String),
+    /// The begin of steps that belong to no stage.
+    Heading(String),
+    /// The guard of a change, and whether an earlier change may bring what it finds missing.
+    Guard(&'a Step, &'a Look, bool),
+    /// The undo of a temporary change.
+    Undo(&'a Step),
     /// A stage with a condition continues in another part, which does not know the result of the condition.
     Continued(usize),
 }
@@ -47,9 +54,62 @@ impl<'a> PartBuilder<'a> {
         items.append(&mut self.waiting);
         items.push(item);
     }
+    fn heading(&mut self, text: String) {
+        self.conditional = None;
+        self.waiting.push(PartItem::Heading(text));
+    }
+    fn stage(&mut self, number: usize, stage: &'a Stage, steps: impl Iterator<Item = &'a Step>) {
+        self.conditional = None;
+        match stage.preconditions().next() {
+            Some((_, place, _)) => {
+                self.append(place, PartItem::Stage(number, stage));
+                self.conditional = Some(number);
+            }
+            None => self.waiting.push(PartItem::Stage(number, stage)),
+        }
+        steps.for_each(|step| self.step(step));
+    }
+    /// The guards that can be asked before the first change. Those of one node stand together, so that there are few parts.
+    fn guards(&mut self) {
+        let plan = self.plan;
+        let steps: Vec<(&Stage, &Step)> =
+            plan.stages.iter().flat_map(|s| s.steps.iter().map(move |step| (s, step))).collect();
+        let mut guards: Vec<(&Step, &Look, bool)> = Vec::new();
+        for (at, (stage, step)) in steps.iter().enumerate() {
+            let Some(guard) = plan.guards.iter().find(|guard| guard.step == step.instance) else { continue };
+            let is_certain = stage.preconditions().next().is_none() && step.when.is_none() && !step.if_reachable;
+            let can_refuse = step.early != Some(false) && step.on_failure != OnFailure::Continue;
+            let is_known = node_name(&step.place).is_some() && step.runtime_vars().is_empty();
+            let is_elsewhere = |other: &Step| matches!(other.place, Location::Node(_)) && other.place != step.place;
+            let mut earlier = steps[..at].iter().map(|(_, s)| *s).filter(|s| s.is_change() && !is_elsewhere(s));
+            if is_certain && can_refuse && is_known && !earlier.clone().any(|earlier| plan.prepares(earlier, step)) {
+                guards.push((step, &guard.look, earlier.any(|earlier| brings(earlier, step))));
+            }
+        }
+        let (current, next) = (self.parts.last().map(|part| part.place), plan.steps().next().map(|step| &step.place));
+        guards.sort_by_key(|(step, ..)| {
+            (Some(&step.place) != current, Some(&step.place) == next, node_name(&step.place))
+        });
+        if !guards.is_empty() {
+            self.heading("Before the first change: would a change be refused?".into());
+        }
+        guards
+            .into_iter()
+            .for_each(|(step, look, may_come)| self.append(&step.place, PartItem::Guard(step, look, may_come)));
+    }
+    fn undo_temporary_changes(&mut self) {
+        let temporary: Vec<&Step> = self.plan.steps().filter(|step| step.temporary).collect();
+        if temporary.is_empty() {
+            return;
+        }
+        self.heading("At the end: undo the temporary changes".into());
+        // After a failure the reader runs these parts alone.
+        self.needs_decision = self.parts.len() > 1;
+        temporary.into_iter().rev().for_each(|step| self.append(&step.place, PartItem::Undo(step)));
+    }
     fn step(&mut self, step: &'a Step) {
         match &step.what {
-            StepKind::Check(check) if check.looks.len() > 1 => {
+            StepKind::Check(check) if check.looks.len() > 1 || check.true_on == TrueOn::None || check.lost > 0 => {
                 for (place, look) in &check.looks {
                     self.append(place, PartItem::Report(step, check, place, look));
                 }
@@ -86,33 +146,33 @@ pub(crate) fn parts(plan: &Plan) -> Vec<PlanPart<'_>> {
     let mut builder =
         PartBuilder { plan, parts: Vec::new(), waiting: Vec::new(), conditional: None, needs_decision: false };
     for proof in proofs(plan) {
-        builder.waiting.push(PartItem::Remark(format!("Proof: is {} inactive?", proof.node)));
+        builder.heading(format!("Proof: is {} inactive?", proof.node));
         proof.steps.iter().for_each(|s| builder.step(s));
     }
+    let early = plan.preflight_set();
+    for (i, stage) in plan.stages.iter().enumerate().filter(|(_, stage)| stage.steps.iter().any(|s| early.has(s))) {
+        builder.heading(format!("Before the first change: the preflight checks of stage {}", i + 1));
+        builder.stage(i + 1, stage, stage.steps.iter().filter(|s| early.has(s)));
+    }
+    builder.guards();
     for (i, stage) in plan.stages.iter().enumerate() {
-        builder.conditional = None;
         if let Some(proof) = proof_before(plan, i) {
-            builder.waiting.push(PartItem::Remark(format!("Proof: is {} inactive now?", proof.node)));
+            builder.heading(format!("Proof: is {} inactive now?", proof.node));
             proof.steps.iter().for_each(|s| builder.step(s));
         }
-        match stage.preconditions().next() {
-            Some((_, place, _)) => {
-                builder.append(place, PartItem::Stage(i + 1, stage));
-                builder.conditional = Some(i + 1);
-            }
-            None => builder.waiting.push(PartItem::Stage(i + 1, stage)),
-        }
-        stage.steps.iter().for_each(|s| builder.step(s));
+        // A condition may have been false when the check was to be made early.
+        let is_certain = |step: &Step| stage.preconditions().next().is_none() && step.when.is_none();
+        builder.stage(i + 1, stage, stage.steps.iter().filter(|s| !(s.only_early && early.has(s) && is_certain(s))));
     }
-    builder.conditional = None;
     if let Some(closing) = &plan.closing {
-        builder.waiting.push(PartItem::Remark(format!("At the end: is {} inactive?", closing.node)));
+        builder.heading(format!("At the end: is {} inactive?", closing.node));
         closing.steps.iter().for_each(|s| builder.step(s));
     }
     if let Some(standby) = plan.closing_standby() {
-        builder.waiting.push(PartItem::Remark(format!("At the end: is {} a standby?", standby.node)));
+        builder.heading(format!("At the end: is {} a standby?", standby.node));
         standby.steps.iter().for_each(|s| builder.step(s));
     }
+    builder.undo_temporary_changes();
     builder.parts
 }
 
@@ -133,7 +193,15 @@ pub(crate) fn sets_variables(item: &PartItem<'_>) -> Vec<String> {
 /// Calls `each` for every command of an item.
 pub(crate) fn for_commands<'a>(item: &PartItem<'a>, mut each: impl FnMut(&'a ShellCommand)) {
     match item {
-        PartItem::Remark(_) | PartItem::Continued(_) => {}
+        PartItem::Remark(_) | PartItem::Heading(_) | PartItem::Continued(_) => {}
+        PartItem::Guard(step, look, _) => {
+            each(&look.command);
+            done_of(step).iter().for_each(|l| each(&l.command));
+        }
+        PartItem::Undo(step) => {
+            done_of(step).iter().for_each(|l| each(&l.command));
+            undo_of(step).into_iter().for_each(each);
+        }
         PartItem::Stage(_, stage) => stage.preconditions().for_each(|(l, ..)| each(&l.command)),
         PartItem::Report(step, .., look) => {
             step.when.iter().for_each(|l| each(&l.command));
@@ -146,9 +214,22 @@ pub(crate) fn for_commands<'a>(item: &PartItem<'a>, mut each: impl FnMut(&'a She
                 StepKind::Change(c) => {
                     c.done.iter().chain(&c.verify).for_each(|l| each(&l.command));
                     each(&c.run);
+                    undo_of(step).filter(|_| step.temporary).into_iter().for_each(each);
                 }
                 StepKind::Manual(m) => m.done.iter().chain(&m.verify).for_each(|l| each(&l.command)),
             }
         }
     }
+}
+
+pub(crate) fn done_of(step: &Step) -> Option<&Look> {
+    match &step.what {
+        StepKind::Change(change) => change.done.as_ref(),
+        StepKind::Manual(manual) => manual.done.as_ref(),
+        StepKind::Check(_) => None,
+    }
+}
+
+pub(crate) fn undo_of(step: &Step) -> Option<&ShellCommand> {
+    if let Some(Undo::Run(command)) = step.undo() { Some(command) } else { None }
 }

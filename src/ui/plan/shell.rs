@@ -2,6 +2,7 @@
 //!
 //! Invariant: every command is printed byte for byte as the engine sends it ([`ShellCommand::source`]), in a subshell with
 //! `set -eu` and without input. Nothing is wrapped. The order is that of a run: `when`, `done`, change, `done` again, `verify`.
+//! [`super::shell_ending`] writes the final checks and the undo of temporary changes.
 //!
 //! The script is for a site where hawiz itself cannot run. Tests also run it, to compare a dry run with a real one.
 //!
@@ -13,10 +14,13 @@
 //! `learnt: name=value`. The reader combines the answers of a check on several nodes, unless one node can refuse alone. Gates
 //! are comments, and deadlines are ignored.
 //!
-//! Each part has hawiz's exit codes: 0; 4 nothing was changed; 6 something was changed; 8 optional steps failed.
+//! Each part has hawiz's exit codes: 0; 4 nothing was changed; 6 something was changed; 7 a change cannot be checked at the
+//! end; 8 optional steps failed, or a temporary change stays.
 
-use super::parts::{PartItem, PlanPart, for_commands, parts, sets_variables};
+use super::effects::Effects;
+use super::parts::{PartItem, PlanPart, done_of, for_commands, parts, sets_variables};
 use super::printed_values::{PrintedValues, captures};
+use crate::catalog::Library;
 use crate::plan::{Check, ExitMeaning, Gate, Location, Look, OnFailure, Plan, Stage, Step, StepKind, TrueOn, Undo};
 use crate::shell::{self, BEFORE_VAR, ShellCommand, StdinPart, Word, quote, variable_name};
 use crate::ui::labels::{
@@ -32,36 +36,37 @@ pub fn render(plan: &Plan) -> Vec<u8> {
     let parts = parts(plan);
     let of_parts = parts.iter().flat_map(|p| &p.items);
     let continued = of_parts.filter_map(|i| if let PartItem::Continued(n) = i { Some(*n) } else { None }).collect();
-    let mut sh = ScriptWriter { plan, known: PrintedValues::from_plan(plan), continued, out: Vec::new() };
+    let (known, effects, library) = (PrintedValues::from_plan(plan), Effects::of(plan), Library::read());
+    let mut sh = ScriptWriter { plan, known, effects, library, continued, out: Vec::new() };
     sh.head(parts.len());
     let several = parts.len() > 1;
-    for (i, part) in parts.iter().enumerate() {
-        sh.part(i + 1, part, several);
-    }
+    (0..parts.len()).for_each(|at| sh.part(at, &parts));
     if several {
         sh.line("( exit \"${hawiz_status-0}\" )");
     }
     sh.out
 }
 
-struct ScriptWriter<'a> {
+pub(super) struct ScriptWriter<'a> {
     plan: &'a Plan,
     known: PrintedValues<'a>,
+    pub(super) effects: Effects<'a>,
+    library: Library,
     /// Numbers of the stages that continue in another part than that of their condition.
     continued: BTreeSet<usize>,
     out: Vec<u8>,
 }
 
 impl<'a> ScriptWriter<'a> {
-    fn line(&mut self, text: &str) {
+    pub(super) fn line(&mut self, text: &str) {
         self.out.extend_from_slice(text.as_bytes());
         self.out.push(b'\n');
     }
-    fn bytes(&mut self, bytes: &[u8]) {
+    pub(super) fn bytes(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);
     }
     /// Writes a text as comments. None of its lines can become a command.
-    fn remark(&mut self, lead: &str, text: &[u8]) {
+    pub(super) fn remark(&mut self, lead: &str, text: &[u8]) {
         for l in text.split(|b| *b == b'\n') {
             self.bytes(b"# ");
             self.bytes(lead.as_bytes());
@@ -89,13 +94,16 @@ impl<'a> ScriptWriter<'a> {
             b"Each step: check, change, check again. Stops at the first failure; your shell is not changed.",
         );
         self.remark("", b"Gates are comments: read them. Deadlines are ignored here.");
+        if plan.steps().any(|step| step.with_previous) {
+            self.remark("", b"Changes that a run starts at the same time run one after the other here.");
+        }
         if parts > 1 {
             self.bytes(PRELUDE.as_bytes());
         }
     }
 
-    fn part(&mut self, number: usize, part: &PlanPart<'a>, several: bool) {
-        let plan = self.plan;
+    fn part(&mut self, at: usize, parts: &[PlanPart<'a>]) {
+        let (plan, part, number, several) = (self.plan, &parts[at], at + 1, parts.len() > 1);
         let on = location(part.place, None);
         let as_root = node_name(part.place).and_then(|n| plan.node(n)).and_then(|n| n.become_root.clone());
         let user = match (&as_root, part.place) {
@@ -105,6 +113,10 @@ impl<'a> ScriptWriter<'a> {
         };
         self.line("");
         self.remark("", format!("--- on {on}{user}: paste there").as_bytes());
+        let changes = || part.items.iter().filter_map(|i| if let PartItem::Step(step) = i { Some(step) } else { None });
+        if changes().any(|step| step.if_reachable) && changes().all(|step| step.if_reachable) {
+            self.remark("", b"If the node does not answer, leave this part out, and run it when the node is back.");
+        }
         if several {
             self.line(&format!("if [ \"${{hawiz_part-}}\" = {number} ]; then"));
         }
@@ -133,16 +145,24 @@ impl<'a> ScriptWriter<'a> {
         if switches {
             self.bytes(shell::RUN_AS.as_bytes());
         }
-        for (name, body) in plan.functions.iter().filter(|(n, _)| used.contains(n.as_str())) {
-            self.line(&format!("{name}() {{"));
-            self.bytes(&body.0);
-            self.line("\n}");
+        let used = plan.functions.iter().filter(|(name, _)| used.contains(name.as_str()));
+        let (of_library, own): (Vec<_>, Vec<_>) = used.partition(|(name, _)| self.library.has(name));
+        of_library.iter().for_each(|(name, body)| self.bytes(&shell::function_definition(name, body)));
+        // As in a run, only the playbook's scripts see its functions. One may have the name of a program.
+        if !own.is_empty() {
+            self.line("hawiz_functions() {");
+            own.iter().for_each(|(name, body)| self.bytes(&shell::function_definition(name, body)));
+            self.line("}");
         }
-        self.line("hawiz_stage_go=yes");
+        self.announce_temporary_changes(at, parts);
+        self.line("hawiz_begin");
         let provided: BTreeSet<String> = part.items.iter().flat_map(sets_variables).collect();
-        for item in &part.items {
-            self.item(item, &provided);
-        }
+        // The heading of the undos stands before the first one.
+        let first_undo = part.items.iter().position(|item| matches!(item, PartItem::Undo(_)));
+        let undos = first_undo.map_or(part.items.len(), |at| at.saturating_sub(1));
+        part.items[..undos].iter().for_each(|item| self.item(item, &provided));
+        self.final_checks(part);
+        part.items[undos..].iter().for_each(|item| self.item(item, &provided));
         self.line("hawiz_end");
         self.line(")");
         if several {
@@ -163,7 +183,7 @@ impl<'a> ScriptWriter<'a> {
         for item in &part.items {
             match item {
                 PartItem::Continued(number) => within = Some(*number),
-                PartItem::Stage(..) => within = None,
+                PartItem::Stage(..) | PartItem::Heading(_) => within = None,
                 _ => {}
             }
             for_commands(item, |c| {
@@ -213,6 +233,22 @@ impl<'a> ScriptWriter<'a> {
             PartItem::Remark(text) => {
                 self.line("");
                 self.remark("", text.as_bytes());
+            }
+            PartItem::Heading(text) => {
+                self.line("");
+                self.remark("", text.as_bytes());
+                self.line("hawiz_stage_go=yes");
+            }
+            PartItem::Guard(step, guard, may_come) => {
+                self.function("hawiz_c", &guard.command, "</dev/null");
+                let (done, _) = self.looks(done_of(step), std::iter::empty());
+                self.bytes(format!("hawiz_guard {done} {} ", if *may_come { "no" } else { "unsettled" }).as_bytes());
+                self.bytes(&text_with_values(&step.title));
+                self.line("");
+            }
+            PartItem::Undo(step) => {
+                self.define_undo(step);
+                self.line(&format!("hawiz_undo_{}", self.effects.number(step)));
             }
             PartItem::Stage(number, stage) => self.stage(*number, stage),
             PartItem::Continued(number) => {
@@ -280,12 +316,7 @@ impl<'a> ScriptWriter<'a> {
         if !notes.is_empty() {
             self.remark("", notes.as_bytes());
         }
-        let on_failure = match step.on_failure {
-            OnFailure::Stop => "stop",
-            OnFailure::Ask => "ask",
-            OnFailure::Continue => "continue",
-        };
-        self.bytes(format!("hawiz_step {on_failure} ").as_bytes());
+        self.bytes(format!("hawiz_step {} ", on_failure(step)).as_bytes());
         self.bytes(&text_with_values(&step.title));
         let needs: BTreeSet<String> = step
             .runtime_vars()
@@ -297,6 +328,10 @@ impl<'a> ScriptWriter<'a> {
             self.bytes(format!(" {name}").as_bytes());
         }
         self.out.push(b'\n');
+        let plan = self.plan;
+        for earlier in plan.steps().filter(|earlier| step.implied_by.as_ref() == Some(&earlier.id)) {
+            self.line(&format!("hawiz_implied {}", self.effects.number(earlier)));
+        }
         if let Some(when) = &step.when {
             self.function("hawiz_w", &when.command, "</dev/null");
             self.line(&format!("hawiz_when {} {} {}", exit_meaning(when), seconds(step.within), poll_seconds(step)));
@@ -312,15 +347,25 @@ impl<'a> ScriptWriter<'a> {
                 let Some((_, look)) = check.looks.first() else { return };
                 self.function("hawiz_c", &look.command, "</dev/null");
                 self.line(&format!("hawiz_check {} {within} {every}{names}", exit_meaning(look)));
+                if step.show {
+                    self.line("hawiz_show");
+                }
                 self.assign_role(check, &step.place);
             }
             StepKind::Change(c) => {
+                if step.temporary {
+                    self.define_undo(step);
+                    self.line(&format!("hawiz_temporary={}", self.effects.number(step)));
+                }
                 let (done, verify) = self.looks(c.done.as_ref(), c.verify.iter());
                 self.function("hawiz_r", &c.run, if c.tty { "</dev/tty" } else { "</dev/null" });
                 let exits: Vec<String> = c.exits.iter().map(i32::to_string).collect();
                 let (tries, wait) = (step.tries, seconds(step.wait));
                 self.undo(&c.undo);
                 let exits = exits.join(" ");
+                if tries > 1 && !c.kind.is_script() {
+                    self.line(&format!("hawiz_final={}", crate::catalog::NO_RETRY));
+                }
                 self.line(&format!("hawiz_change {done} '{verify}' {within} {every} {tries} {wait} '{exits}'{names}"));
             }
             StepKind::Manual(m) => {
@@ -330,6 +375,22 @@ impl<'a> ScriptWriter<'a> {
                 self.bytes(&text_with_values(&m.text));
                 self.line(&names);
             }
+        }
+        if step.is_change() {
+            self.after_change(step);
+        }
+    }
+
+    /// Keeps the result of a change for later steps, and tells which temporary changes it has ended.
+    fn after_change(&mut self, step: &Step) {
+        let (plan, number) = (self.plan, self.effects.number(step));
+        self.line(&format!("hawiz_result_{number}=$hawiz_result"));
+        if plan.steps().any(|later| later.implied_by.as_ref() == Some(&step.id)) {
+            self.line(&format!("hawiz_time_{number}=$(date +%s)"));
+        }
+        let ended = plan.steps().filter(|earlier| earlier.temporary && self.effects.is_reversed_by(earlier, step));
+        for number in ended.map(|earlier| self.effects.number(earlier)).collect::<Vec<_>>() {
+            self.line(&format!("hawiz_reversed {number}"));
         }
     }
 
@@ -342,7 +403,11 @@ impl<'a> ScriptWriter<'a> {
     }
 
     /// Defines the checks of a change. Returns how their exit codes are read.
-    fn looks<'l>(&mut self, done: Option<&Look>, verify: impl Iterator<Item = &'l Look>) -> (String, String) {
+    pub(super) fn looks<'l>(
+        &mut self,
+        done: Option<&Look>,
+        verify: impl Iterator<Item = &'l Look>,
+    ) -> (String, String) {
         if let Some(done) = done {
             self.function("hawiz_d", &done.command, "</dev/null");
         }
@@ -357,7 +422,7 @@ impl<'a> ScriptWriter<'a> {
     fn undo(&mut self, undo: &Undo) {
         match undo {
             Undo::Run(c) => {
-                if c.wants.iter().any(|w| w.key == BEFORE_VAR) {
+                if needs_before(c) {
                     self.remark(
                         "undo ",
                         format!("(${BEFORE_VAR}: the output of the check before the change):").as_bytes(),
@@ -376,7 +441,7 @@ impl<'a> ScriptWriter<'a> {
     }
 
     /// Defines a command as a function with its own subshell and input.
-    fn function(&mut self, name: &str, command: &ShellCommand, input: &str) {
+    pub(super) fn function(&mut self, name: &str, command: &ShellCommand, input: &str) {
         self.bytes(format!("{name}() {{ ").as_bytes());
         let value = |n: &str| {
             let bound = command.binds.iter().find(|(name, _)| name == n);
@@ -397,6 +462,12 @@ impl<'a> ScriptWriter<'a> {
         self.line("(");
         self.line("set -eu");
         self.bytes(&known);
+        if needs_before(command) {
+            self.line(&format!("{BEFORE_VAR}=${{hawiz_was:+$hawiz_was$hawiz_newline}}"));
+        }
+        if command.user.is_none() && command.functions.iter().any(|name| !self.library.has(name)) {
+            self.line("hawiz_functions");
+        }
         match command.switched(&self.plan.env, &self.plan.functions) {
             Some(text) => self.bytes(&text),
             None => self.bytes(&command.source()),
@@ -409,8 +480,20 @@ impl<'a> ScriptWriter<'a> {
     }
 }
 
+pub(super) fn needs_before(command: &ShellCommand) -> bool {
+    command.wants.iter().any(|want| want.key == BEFORE_VAR)
+}
+
+pub(super) fn on_failure(step: &Step) -> &'static str {
+    match step.on_failure {
+        OnFailure::Stop => "stop",
+        OnFailure::Ask => "ask",
+        OnFailure::Continue => "continue",
+    }
+}
+
 /// A text for the reader, with the values that are known by then. Others are shown as `$name`.
-fn text_with_values(text: &Word) -> Vec<u8> {
+pub(super) fn text_with_values(text: &Word) -> Vec<u8> {
     let (mut out, mut plain) = (Vec::new(), Vec::new());
     for part in &text.0 {
         match part {
@@ -437,7 +520,7 @@ fn require_values(name: &str, what: &str) -> String {
     format!(": \"${{{name}:?{what}}}\"")
 }
 
-fn exit_meaning(look: &Look) -> String {
+pub(super) fn exit_meaning(look: &Look) -> String {
     let how = match look.reading {
         ExitMeaning::Script => "script",
         ExitMeaning::Catalog => "catalog",
@@ -446,10 +529,10 @@ fn exit_meaning(look: &Look) -> String {
 }
 
 /// Whole seconds, rounded up, because POSIX `sleep` accepts no fractions.
-fn seconds(d: Duration) -> u64 {
+pub(super) fn seconds(d: Duration) -> u64 {
     d.as_secs() + u64::from(d.subsec_nanos() > 0)
 }
 
-fn poll_seconds(step: &Step) -> u64 {
+pub(super) fn poll_seconds(step: &Step) -> u64 {
     seconds(step.every).max(1)
 }
