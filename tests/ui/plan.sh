@@ -30,7 +30,7 @@ hawiz_look() {
     hawiz_answer=cannot
     case $2:$hawiz_code in
       *:0 | catalog:*:3) hawiz_answer=yes ;;
-      *:1) hawiz_answer=no ;;
+      *:1 | catalog:*:5) hawiz_answer=no ;;
       catalog:*:4) hawiz_answer=unsettled ;;
       script:plain:*) if [ "$hawiz_code" -le 125 ]; then hawiz_answer=no; fi ;;
     esac
@@ -39,22 +39,81 @@ hawiz_look() {
       *:not:no) hawiz_answer=yes ;;
     esac
     case $5:$hawiz_answer in yes:yes | no:no | settled:yes | settled:no | settled:cannot) return 0 ;; esac
+    case $2:$hawiz_code in catalog:*:5) return 0 ;; esac
     if [ "$hawiz_left" -le 0 ]; then return 0; fi
     sleep "$4"
     hawiz_left=$((hawiz_left - $4))
   done
 }
+# WHY [CODE]
 hawiz_failed() {
   hawiz_say "   failed: $1"
   if [ "$hawiz_on_failure" = continue ]; then
-    hawiz_degraded=yes hawiz_go=no
+    hawiz_degraded=yes hawiz_go=no hawiz_result=failed
   elif [ "$hawiz_changed" = yes ]; then
-    hawiz_say 'Stopped; changes made so far are still in place.'
-    exit 6
+    hawiz_stop "${2-6}" 'Stopped; changes made so far are still in place.'
   else
-    hawiz_say "Not ready; nothing was changed${hawiz_part:+ by this part}."
-    exit 4
+    hawiz_stop 4 "Not ready; nothing was changed${hawiz_part:+ by this part}."
   fi
+}
+# CODE TEXT: ends the part early, after the undo of its temporary changes
+hawiz_stop() {
+  for hawiz_each in $hawiz_open; do "hawiz_undo_$hawiz_each"; done
+  hawiz_say "$2"
+  if [ -n "$hawiz_later" ]; then hawiz_say "To undo the temporary changes of earlier parts, run part $hawiz_later."; fi
+  exit "$1"
+}
+hawiz_begin() {
+  hawiz_stage_go=yes hawiz_later=${hawiz_later-}
+  trap 'hawiz_stop 129 Interrupted.' HUP
+  trap 'hawiz_stop 130 Interrupted.' INT
+  trap 'hawiz_stop 143 Interrupted.' TERM
+}
+# NUMBER yes|no: is this temporary change in place? Another part may have to know it
+hawiz_made() {
+  eval "hawiz_made_$1=\$2"
+  if [ -n "${hawiz_part-}" ]; then hawiz_learnt "hawiz_made_$1"; fi
+}
+# NUMBER: the step before has ended this temporary change
+hawiz_reversed() {
+  case $hawiz_result in done | already) hawiz_made "$1" no ;; esac
+}
+# NUMBER DONE WITHIN EVERY TITLE: undoes a temporary change; its check must be false then
+hawiz_undo() {
+  eval "hawiz_value=\$hawiz_made_$1 hawiz_was=\${hawiz_before_$1-}"
+  if [ "$hawiz_value" = no ]; then return 0; fi
+  hawiz_say "-- undo: $5"
+  hawiz_r
+  hawiz_code=$? hawiz_answer=no
+  hawiz_why="exit $hawiz_code"
+  if [ "$hawiz_code" != 0 ]; then
+    hawiz_answer=yes
+  elif [ "$2" != - ]; then
+    hawiz_look hawiz_d "$2" "$3" "$4" no
+    hawiz_why="is it still so? $hawiz_answer"
+  fi
+  if [ "$hawiz_answer" = no ]; then hawiz_made "$1" no; return 0; fi
+  hawiz_say "   failed: $hawiz_why; this temporary change is still in place"
+  hawiz_degraded=yes
+}
+# DONE no|unsettled TITLE: stops if a change that is needed would be refused; with `unsettled` also if something is missing
+hawiz_guard() {
+  hawiz_look hawiz_c catalog:plain 0 1 settled
+  case $hawiz_answer in no | "$2") ;; *) return 0 ;; esac
+  hawiz_why=$hawiz_out hawiz_on_failure=stop
+  if [ "$1" != - ]; then hawiz_look hawiz_d "$1" 0 1 settled; fi
+  if [ "$hawiz_answer" != yes ]; then hawiz_failed "$3 would be refused: $hawiz_why"; fi
+}
+# NUMBER: left out if the command of that change has succeeded in the last 30 seconds
+hawiz_implied() {
+  eval "hawiz_value=\${hawiz_result_$1-} hawiz_time=\${hawiz_time_$1-0}"
+  if [ "$hawiz_go:$hawiz_value" = yes:done ] && [ $(($(date +%s) - hawiz_time)) -lt 30 ]; then
+    hawiz_say '   skipped: an earlier step has confirmed it'
+    hawiz_go=no
+  fi
+}
+hawiz_show() {
+  if [ "$hawiz_go" = yes ]; then hawiz_say "$(printf %s "$hawiz_out" | tr '\001-\010\013-\037\177' '?')"; fi
 }
 # TITLE: a stage begins
 hawiz_stage() {
@@ -71,6 +130,7 @@ hawiz_continued() {
 # stop|ask|continue TITLE [NAME]...: a step's turn; left out with its stage, or while a value is not known
 hawiz_step() {
   hawiz_go=$hawiz_stage_go hawiz_on_failure=$1 hawiz_title=$2
+  hawiz_result=skipped hawiz_temporary='' hawiz_final='' hawiz_was=''
   if [ "$hawiz_go" = no ]; then return 0; fi
   hawiz_say "-- $2"
   shift 2
@@ -78,7 +138,7 @@ hawiz_step() {
     eval "hawiz_value=\${$hawiz_name-}"
     if [ -z "$hawiz_value" ]; then
       hawiz_say "   skipped: \$$hawiz_name is not known"
-      hawiz_go=no
+      hawiz_go=no hawiz_degraded=yes
     fi
   done
 }
@@ -174,31 +234,56 @@ hawiz_change() {
   hawiz_try=1 hawiz_printed=
   while :; do
     hawiz_before
-    case $hawiz_already in
-      yes) hawiz_say '   already done'; hawiz_learn "$@"; return 0 ;;
-      cannot) return 0 ;;
+    case $hawiz_already:$hawiz_try in
+      yes:1) hawiz_say '   already done'; hawiz_result=already; hawiz_learn "$@"; return 0 ;;
+      yes:*) hawiz_code=${hawiz_exits%% *} ;; # an earlier try has made it, and it must still be verified
+      no:*) hawiz_run "$#" ;;
+      *) return 0 ;;
     esac
-    hawiz_changed=yes
-    if [ "$hawiz_done" = - ] && [ $# -gt 0 ]; then
-      hawiz_printed=$(hawiz_r)
-      hawiz_code=$?
-    else
-      hawiz_r
-      hawiz_code=$?
-    fi
-    hawiz_why="exit $hawiz_code"
+    hawiz_ended=$hawiz_code hawiz_why="exit $hawiz_code"
     case " $hawiz_exits " in
       *" $hawiz_code "*)
         hawiz_after
-        if [ "$hawiz_ok" = yes ]; then hawiz_learn "$@"; return 0; fi
+        if [ "$hawiz_ok" = yes ]; then hawiz_result='done'; hawiz_learn "$@"; return 0; fi
         hawiz_why='not true after the change'
         ;;
     esac
-    if [ "$hawiz_try" -ge "$hawiz_tries" ]; then hawiz_failed "$hawiz_why"; return 0; fi
+    if [ "$hawiz_try" -ge "$hawiz_tries" ] || [ "$hawiz_ended" = "$hawiz_final" ]; then break; fi
     hawiz_say "   try $hawiz_try of $hawiz_tries: $hawiz_why"
     hawiz_try=$((hawiz_try + 1))
     sleep "$hawiz_wait"
   done
+  if [ -n "$hawiz_temporary" ] && [ "$hawiz_done" != - ] && [ "$hawiz_why" = "exit $hawiz_ended" ]; then
+    # A failed change whose check says the same as before needs no undo.
+    hawiz_look hawiz_d "$hawiz_done" 0 1 settled
+    if [ "$hawiz_answer:$hawiz_out" = "no:$hawiz_was" ]; then hawiz_made "$hawiz_temporary" no; fi
+  fi
+  hawiz_failed "$hawiz_why"
+}
+# CAPTURES: one try of the change; sets hawiz_code
+hawiz_run() {
+  hawiz_changed=yes
+  if [ "$hawiz_try" = 1 ] && [ "$hawiz_done" != - ]; then hawiz_was=$hawiz_out; fi
+  if [ "$hawiz_try" = 1 ] && [ -n "$hawiz_temporary" ]; then
+    hawiz_open="$hawiz_temporary $hawiz_open"
+    eval "hawiz_before_$hawiz_temporary=\$hawiz_was"
+    hawiz_made "$hawiz_temporary" yes
+    if [ -n "${hawiz_part-}" ]; then hawiz_learnt "hawiz_before_$hawiz_temporary"; fi
+  fi
+  if [ "$hawiz_done" = - ] && [ "$1" -gt 0 ]; then hawiz_printed=$(hawiz_r); else hawiz_r; fi
+  hawiz_code=$?
+}
+# NUMBER stop|ask|continue DONE VERIFY WITHIN EVERY TITLE: is a change still in effect?
+hawiz_still() {
+  eval "hawiz_value=\$hawiz_result_$1"
+  hawiz_on_failure=$2 hawiz_done=$3 hawiz_verify=$4 hawiz_within=$5 hawiz_every=$6
+  case $hawiz_changed:$hawiz_value in yes:done) ;; yes:already) hawiz_verify= ;; *) return 0 ;; esac
+  hawiz_after
+  case $hawiz_ok:$hawiz_answer in
+    yes:*) ;;
+    no:no) hawiz_failed "$7: it was done, but is no longer so" ;;
+    *) hawiz_failed "$7: cannot tell whether it is still so" 7 ;;
+  esac
 }
 # DONE VERIFY WITHIN EVERY TEXT [NAME]...: a person does it
 hawiz_manual() {
@@ -209,7 +294,7 @@ hawiz_manual() {
   hawiz_printed=
   hawiz_before
   case $hawiz_already in
-    yes) hawiz_say '   already done'; hawiz_learn "$@"; return 0 ;;
+    yes) hawiz_say '   already done'; hawiz_result=already; hawiz_learn "$@"; return 0 ;;
     cannot) return 0 ;;
   esac
   hawiz_changed=yes
@@ -219,14 +304,15 @@ hawiz_manual() {
   hawiz_typed=$hawiz_printed
   hawiz_after
   if [ "$hawiz_ok" != yes ]; then hawiz_failed 'not true afterwards'; return 0; fi
-  hawiz_out=$hawiz_typed
+  hawiz_out=$hawiz_typed hawiz_result='done'
   hawiz_learn "$@"
 }
 hawiz_end() {
-  if [ "$hawiz_degraded" = yes ]; then hawiz_say 'Done, but optional steps failed.'; exit 8; fi
+  if [ "$hawiz_degraded" = yes ]; then hawiz_say 'Done, but some steps failed or were left out.'; exit 8; fi
   hawiz_say 'Done.'
 }
-hawiz_changed=no hawiz_degraded=no
+hawiz_changed=no hawiz_degraded=no hawiz_open='' hawiz_newline='
+'
 
 # --- on xcatmn1, as root (sudo): paste there
 if [ "${hawiz_part-}" = 1 ]; then
@@ -235,9 +321,10 @@ cd /
 LC_ALL=C; export LC_ALL
 XCATROOT=/opt/xcat; export XCATROOT
 PATH=/opt/xcat/bin:/opt/xcat/sbin:"$PATH"; export PATH
-hawiz_stage_go=yes
+hawiz_begin
 
 # Proof: is xcatmn1 inactive?
+hawiz_stage_go=yes
 
 hawiz_step stop 'does not hold 10.5.106.7'
 hawiz_c() { (
@@ -265,10 +352,12 @@ cd /
 LC_ALL=C; export LC_ALL
 XCATROOT=/opt/xcat; export XCATROOT
 PATH=/opt/xcat/bin:/opt/xcat/sbin:"$PATH"; export PATH
+hawiz_functions() {
 lsif() {
 tabdump site | awk -F, '$1 == "mgtifname" { print $2 }'
 }
-hawiz_stage_go=yes
+}
+hawiz_begin
 
 # === 1 · Is the shared data here?   xcatmn2
 hawiz_stage 'Is the shared data here?'
@@ -326,6 +415,7 @@ ip addr add 10.5.106.7/8 brd + dev eth0 label eth0:0 && arping -q -U -c 3 -I eth
 ) </dev/null; }
 # undo  ip addr del 10.5.106.7/8 dev eth0
 hawiz_change script:plain '' 30 2 1 3 '0'
+hawiz_result_6=$hawiz_result
 
 # === 3 · Start the services   [xCAT] asks · xcatmn2
 #     xCAT's own order: the database first.
@@ -344,6 +434,7 @@ systemctl start postgresql
 ) </dev/null; }
 # undo  systemctl stop postgresql
 hawiz_change script:plain '' 30 2 3 3 '0'
+hawiz_result_7=$hawiz_result
 
 # waits up to 10m
 hawiz_step stop 'PostgreSQL answers'
@@ -381,11 +472,13 @@ makedns -n
 ) </dev/null; }
 # undo  none needed: the standby rewrites it when it becomes active
 hawiz_change - 'script:plain script:plain' 30 2 1 3 '0 3'
+hawiz_result_10=$hawiz_result
 
 # optional
 hawiz_step continue 'xCAT knows the interface as eth0:0'
 hawiz_d() { (
 set -eu
+hawiz_functions
 test "$(lsif)" = eth0:0
 ) </dev/null; }
 hawiz_r() { (
@@ -395,6 +488,7 @@ setif eth0:0
 # undo ($before: the output of the check before the change):
 # undo  setif "$before"
 hawiz_change script:plain '' 30 2 1 3 '0'
+hawiz_result_11=$hawiz_result
 
 # === 4 · The point of no return   type node3 · xcatmn2
 # gate: continue? the answer is: node3
@@ -403,6 +497,7 @@ hawiz_stage 'The point of no return'
 hawiz_step stop 'Move the serial cable'
 # undo  by hand: Move it back.
 hawiz_manual - '' 30 2 'Move the serial cable from xcatmn1 to xcatmn2.'
+hawiz_result_12=$hawiz_result
 
 hawiz_step stop 'Cut the power of node3'
 hawiz_r() { printf 'action=off\nip=node3-bmc\npassword=%s' "$bmc_password" | (
@@ -411,6 +506,40 @@ fence_ipmilan
 ); }
 # POINT OF NO RETURN: node3 loses its power; whatever runs there is lost or moves
 hawiz_change - '' 30 2 1 3 '0'
+hawiz_result_13=$hawiz_result
+
+# At the end: is it still so?
+hawiz_d() { (
+set -eu
+a=$(ip -o -4 addr show dev eth0 to 10.5.106.7/32); test -n "$a"
+) </dev/null; }
+hawiz_still 6 stop script:plain '' 10 2 'Add 10.5.106.7/8 to eth0'
+
+# At the end: is it still so?
+hawiz_d() { (
+set -eu
+systemctl is-active -q postgresql
+) </dev/null; }
+hawiz_still 7 stop script:plain '' 10 2 'Start postgresql'
+
+# At the end: is it still so?
+hawiz_v1() { (
+set -eu
+systemctl is-active -q named
+) </dev/null; }
+hawiz_v2() { (
+set -eu
+dig +short @127.0.0.1 localhost
+) </dev/null; }
+hawiz_still 10 stop - 'script:plain script:plain' 10 2 'Publish the zones of '"${site_domain-\$site_domain}"
+
+# At the end: is it still so?
+hawiz_d() { (
+set -eu
+hawiz_functions
+test "$(lsif)" = eth0:0
+) </dev/null; }
+hawiz_still 11 continue script:plain '' 10 2 'xCAT knows the interface as eth0:0'
 hawiz_end
 )
 hawiz_status=$?
