@@ -12,6 +12,8 @@ use crate::shell::scan::{OuterCommand, scan};
 use std::collections::HashSet;
 use std::ops::Range;
 
+const FILTERS: [&str; 9] = ["grep", "sed", "awk", "tr", "cut", "sort", "uniq", "head", "tail"];
+
 /// A form that turns the failure of a tool into an answer.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Form {
@@ -66,7 +68,7 @@ pub(super) fn warn(playbook: &Playbook, proofs: &HashSet<&str>, r: &mut Reader) 
         let functions = called(playbook, script).into_iter();
         let functions = functions.map(|(name, body)| (format!("function `{name}`"), body.as_str(), &body.span));
         for (what, text, span) in own.into_iter().chain(functions) {
-            let Some(form) = forms.iter().find(|form| has(text, **form)) else { continue };
+            let Some(form) = forms.iter().find(|form| has(text, **form, playbook)) else { continue };
             if reported.insert(span.clone()) {
                 let result = if proofs.contains(procedure) { "prove a node inactive" } else { "make a check true" };
                 r.warn(span, format!("{what}: a tool that fails {} can {result}", form.place()), hint.clone());
@@ -109,12 +111,14 @@ fn called<'p>(playbook: &'p Playbook, script: &'p str) -> Vec<(&'p str, &'p Loca
     found
 }
 
-fn has(text: &str, form: Form) -> bool {
+fn has(text: &str, form: Form, playbook: &Playbook) -> bool {
     let commands = scan(text).commands;
     let code = |command: &OuterCommand| without_keywords(&text[command.at.clone()]);
+    let is_function = |word: &str| playbook.functions.iter().any(|(name, _)| name.value == word);
+    let pipes_tool = |text: &str| has_pipe_except(text, |word| FILTERS.contains(&word) || is_function(word));
     match form {
-        Form::Pipe => has_pipe(text),
-        Form::InnerPipe => commands.iter().filter_map(|command| enclosed(code(command))).any(has_pipe),
+        Form::Pipe => pipes_tool(text),
+        Form::InnerPipe => commands.iter().filter_map(|command| enclosed(code(command))).any(pipes_tool),
         Form::Test => commands.last().is_some_and(|last| is_test(code(last)) && code(last).contains("$(")),
         Form::Assignment => commands.iter().any(|command| {
             let runs_tool = assigned(code(command)).is_some_and(|inner| !only_prints(inner));
@@ -130,11 +134,21 @@ fn has(text: &str, form: Form) -> bool {
 
 /// Whether a command that can fail stands before a pipe.
 pub(super) fn has_pipe(text: &str) -> bool {
-    scan(text).commands.iter().any(|command| command.piped && !only_prints(without_keywords(&text[command.at.clone()])))
+    has_pipe_except(text, |_| false)
+}
+
+/// The same. `is_filter`: whether a command in the middle of a pipeline only works on the text that it gets.
+fn has_pipe_except(text: &str, is_filter: impl Fn(&str) -> bool) -> bool {
+    let commands = scan(text).commands;
+    commands.iter().enumerate().filter(|(_, command)| command.piped).any(|(at, command)| {
+        let code = without_keywords(&text[command.at.clone()]);
+        let is_fed = at > 0 && commands[at - 1].piped;
+        !(only_prints(code) || is_fed && code.split_whitespace().next().is_some_and(&is_filter))
+    })
 }
 
 fn is_only_test(text: &str) -> bool {
-    scan(text).commands.len() == 1 && has(text, Form::Test)
+    scan(text).commands.len() == 1 && is_test(text.trim_start()) && text.contains("$(")
 }
 
 fn is_test(command: &str) -> bool {

@@ -398,7 +398,7 @@ fn the_script_has_the_result_of_a_run_for_these_keys() {
     let check = |text: &str, more: &str| format!("name = 'Check'\ncheck.sh = '{text}'\n{more}");
     let remove = |file: &str, more: &str| script(&format!("rm \"$w/a/{file}\""), more);
     let stuck = pause.replace("rm -f", "false; rm -f");
-    let cases: [(&[&str], i32, &[&str]); 10] = [
+    let cases: [(&[&str], i32, &[&str]); 9] = [
         (&[&pause, &work], 0, &["pause", "work", "undo-pause"]),
         (&[&pause, &script("false", ""), &work], 6, &["pause", "undo-pause"]),
         (&[&pause, &remove("pause", "reverses = 'go/pause'")], 0, &["pause"]),
@@ -407,7 +407,6 @@ fn the_script_has_the_result_of_a_run_for_these_keys() {
         (&[&work, &check("rm \"$w/a/work\"", "")], 6, &["work"]),
         (&[&work, &check("false", "implied-by = 'activate/go/work'")], 0, &["work"]),
         (&[&check("true", "true-on = 'none'"), &work], 4, &[]),
-        (&[&step("Work", "verify.sh = 'false'\nwithin = '0s'\nretry = { tries = 2, wait = '0s' }")], 6, &["work"]),
         (
             &[&work, "name = 'Line'\nrun.line-in-file = { path = '/no/such/folder/f', line = 'x' }\nearly = false"],
             6,

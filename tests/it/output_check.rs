@@ -54,6 +54,7 @@ fn validate_warns_of_a_hidden_failure_in_a_proof_and_in_its_functions() {
         ("f = 'n=$(tool | wc -l); [ $n = 0 ]'", plain, "function `f`: a tool that fails before a pipe"),
         ("", "check.output = { sh = 'tool | wc -l', is = 0 }", "`check`: a tool that fails before a pipe"),
         ("f = 'x=$(tool) || exit 126; echo \"$x\" | grep -q up'", not, ""),
+        ("f = 'echo \"$w\" | tr a b | grep -q up'", not, ""),
         ("f = 'tool | grep -q down'", plain, ""),
     ] {
         let ended = system(functions, check).hawiz(&["validate"]).exits_with(0);

@@ -16,7 +16,7 @@ fn a_capture_reaches_scripts_and_operations_under_a_name_that_hawiz_uses_too() {
         cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
         assert_eq!(cluster.trace("a"), ["run first"]);
         assert_eq!(std::fs::read_to_string(cluster.dir.join("w/a/first")).ok().as_deref(), Some("first\n"));
-        cluster.hawiz(&["rollback", "--yes"]).exits_with(0);
+        cluster.hawiz(&["rollback", "--yes"]).exits_with(9);
         assert_eq!(cluster.trace("a"), ["undo first"]);
         assert!(!cluster.dir.join("w/a/first").exists());
     }

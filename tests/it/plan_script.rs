@@ -1,5 +1,5 @@
 //! `--format sh` with stub programs: the script runs as it is, and leaves exactly the commands that the engine's order
-//! asks for: `when`, `done`, change, `done` again, `verify`; nothing twice, nothing after a failure.
+//! asks for: `when`, `done`, change, `done` again, `verify`, the final checks; no change twice, nothing after a failure.
 
 use crate::ui::fixture::*;
 use hawiz::plan::*;
@@ -136,6 +136,10 @@ fn the_script_leaves_the_commands_of_a_run_in_their_order() {
             "say verify",
             "eat ",
             "say x y",
+            "svc is pg",
+            "svc is pg",
+            "svc is named",
+            "say verify",
         ];
         assert_eq!(stubs.read("trace").lines().collect::<Vec<_>>(), want, "{shell:?}");
         assert_eq!(stubs.read("eaten"), "-user=100% \\n'x'\npassword=s3cret%s\ndomain=cluster.com", "{shell:?}");
@@ -185,9 +189,20 @@ fn the_script_goes_on_after_an_optional_failure_and_tries_again_where_it_may() {
         let stubs = StubDir::new("optional");
         stubs.set_mark("fails-pg");
         let out = stubs.run(&shell, &plan, &[]);
-        let want = "svc is ready\nsvc is pg\nsvc up pg\nsleep 3\nsvc is pg\nsvc up pg\nsvc is pg\n";
+        let want = "svc is ready\nsvc is pg\nsvc up pg\nsleep 3\nsvc is pg\nsvc up pg\nsvc is pg\nsvc is pg\n";
         assert_eq!((out.status.code(), stubs.read("trace").as_str()), (Some(8), want), "{shell:?}");
     }
+}
+
+#[test]
+fn a_second_try_does_not_pass_over_a_failed_verification() {
+    let mut pg = start_step("pg");
+    verify(&mut pg, "false");
+    (pg.tries, pg.within) = (2, std::time::Duration::ZERO);
+    let plan = bare(vec![stage("p/s", "S", None, Gate::Open, vec![pg, start_step("named")])]);
+    let stubs = StubDir::new("verification");
+    assert_eq!(stubs.run(&["sh"], &plan, &[]).status.code(), Some(6));
+    assert_eq!(stubs.read("trace").matches("svc up").count(), 1);
 }
 
 #[test]
@@ -231,7 +246,7 @@ fn a_part_runs_only_where_it_is_asked_for() {
     assert!(!stubs.run(&["sh"], &plan, &[("hawiz_part", "2")]).status.success(), "it needs what part 1 learnt");
     assert_eq!(stubs.read("trace"), "");
     assert!(stubs.run(&["sh"], &plan, &[("hawiz_part", "2"), ("who", "node-a")]).status.success());
-    assert_eq!(stubs.read("trace"), "svc is pg\nsvc up pg\nsay node-a\nsvc is pg\n");
+    assert_eq!(stubs.read("trace"), "svc is pg\nsvc up pg\nsay node-a\nsvc is pg\nsvc is pg\n");
 }
 
 /// A check that is true on the first node and not on the second, and a change after it.
@@ -296,7 +311,7 @@ fn a_stage_that_goes_on_elsewhere_asks_whether_it_is_still_to_be_done() {
     assert_eq!((code, said.as_str(), trace.as_str()), (Some(2), "yes or no, not: y\n", ""));
     assert_eq!(part(&[("hawiz_part", "2"), ("hawiz_stage_1", "no")]), (Some(0), "Done.\n".into(), "".into()));
     let (code, _, trace) = part(&[("hawiz_part", "2"), ("hawiz_stage_1", "yes")]);
-    assert_eq!((code, trace.as_str()), (Some(0), "svc is named\nsvc up named\nsvc is named\n"));
+    assert_eq!((code, trace.as_str()), (Some(0), "svc is named\nsvc up named\nsvc is named\nsvc is named\n"));
 
     stubs.set_mark("is-done");
     let (code, said, _) = part(&[("hawiz_part", "1")]);
@@ -314,7 +329,7 @@ fn a_stage_whose_condition_is_false_is_left_out() {
     let stubs = StubDir::new("when");
     let out = stubs.run(&["sh"], &plan, &[]);
     assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
-    assert_eq!(stubs.read("trace"), "svc is wanted\nsvc is named\nsvc up named\nsvc is named\n");
+    assert_eq!(stubs.read("trace"), "svc is wanted\nsvc is named\nsvc up named\nsvc is named\nsvc is named\n");
 }
 
 #[test]
@@ -331,7 +346,7 @@ fn a_stage_that_is_so_already_is_left_out() {
     let out = stubs.run(&["sh"], &plan, &[]);
     assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
     // Not so before the first stage, so before the second.
-    assert_eq!(stubs.read("trace"), "svc is pg\nsvc is pg\nsvc up pg\nsvc is pg\nsvc is pg\n");
+    assert_eq!(stubs.read("trace"), "svc is pg\nsvc is pg\nsvc up pg\nsvc is pg\nsvc is pg\nsvc is pg\n");
 }
 
 /// Two nodes tell their keys, one of them is found to lead, and a third step wants what both told and what the site says.

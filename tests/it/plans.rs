@@ -123,7 +123,7 @@ fn a_step_reverses_one_of_another_procedure_if_the_plan_has_it() {
         steps.filter_map(|step| step["reverses"].get(0).cloned()).collect()
     };
     let stop = serde_json::Value::from("deactivate/stop-the-primary-target/stop");
-    let (failover, rejoin) = (["failover", "--from", "db1", "--to", "db2"], ["rejoin", "--on", "db1"]);
+    let (failover, rejoin) = (["failover", "--from", "pg1", "--to", "pg2"], ["rejoin", "--on", "pg1"]);
     assert!(reversed("'postgres'", &failover).contains(&stop));
     assert!(!reversed("'postgres'", &rejoin).contains(&stop));
     assert!(!reversed("{ file = 'postgres', without = ['failover', 'deactivate'] }", &rejoin).contains(&stop));

@@ -95,7 +95,7 @@ pub fn is_exclusive_by_default(word: &str) -> bool {
 
 /// Whether a parameter of an operation is shell text.
 pub fn is_script_param(word: &str, param: &str) -> bool {
-    word == "peer-guard" && matches!(param, "standby" | "ask")
+    matches!((word, param), ("peer-guard", "standby" | "ask") | ("output", "sh"))
 }
 
 /// The shell texts of a change.

@@ -24,7 +24,6 @@ fn sample(word: &str, param: &str) -> Json {
         ("pgbouncer-pause" | "pgbouncer-resume" | "pgbouncer-host", "config") => json!("/etc/pgbouncer/pgbouncer.ini"),
         ("output", "sh") => json!("my-db role"),
         (_, "is") => json!(["standby", "down"]),
-        (_, "matches") => json!("^state: (standby|down)$"),
         (_, "ttl") => json!(10),
         (_, "key") => json!("/etc/hawiz/dns.key"),
         (_, "database") => json!("shop"),
@@ -253,7 +252,9 @@ fn example(k: &OperationDoc) -> (Json, String) {
     if k.word == "sh" {
         return (json!({ "sh": "true" }), "'test -f /etc/xcat/cfgloc'".into());
     }
-    let samples: Map<String, Json> = k.params.iter().map(|p| (p.name.clone(), sample(&k.word, &p.name))).collect();
+    // `matches` excludes `is`.
+    let params = k.params.iter().filter(|p| p.name != "matches");
+    let samples: Map<String, Json> = params.map(|p| (p.name.clone(), sample(&k.word, &p.name))).collect();
     let toml: Vec<String> = samples.iter().map(|(name, value)| format!("{name} = {}", toml(value))).collect();
     let line = if toml.is_empty() { "{}".into() } else { format!("{{ {} }}", toml.join(", ")) };
     (json!({ k.word.as_str(): samples }), line)
