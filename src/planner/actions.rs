@@ -114,7 +114,11 @@ impl Planner<'_> {
     }
 
     fn note_check_fact(&mut self, def: &LookDef, look: &Look, scope: &Scope) {
-        self.note_fact(look, def.check.fact_if_false(scope).filter(|_| def.not), scope);
+        self.note_fact(
+            look,
+            def.check.absent_if_false(scope).filter(|_| def.not).map(plan::Fact::AddressAbsent),
+            scope,
+        );
     }
 
     fn note_fact(&mut self, look: &Look, fact: Option<plan::Fact>, scope: &Scope) {
@@ -215,7 +219,7 @@ impl Planner<'_> {
             kind: kind.clone(),
         };
         if let Some(done) = &change.done {
-            self.note_fact(done, action.fact_if_done(scope), scope);
+            self.note_fact(done, action.absent_if_done(scope).map(plan::Fact::AddressAbsent), scope);
         }
         Some((change, default_exclusive))
     }

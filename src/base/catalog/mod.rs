@@ -46,7 +46,6 @@ pub use resource::Resource;
 pub use service::{RESOLVES, Unit, unit_file, units};
 pub use storage::{Link, Mount, Mounted, Resolves, Umount, Writable};
 
-use crate::plan::Fact;
 use crate::shell::{Value, Word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -317,20 +316,20 @@ impl Check {
         }
     }
 
-    /// What the check shows if it is false.
-    pub fn fact_if_false(&self, fill: &dyn ParamResolver) -> Option<Fact> {
+    /// The address that no interface has if the check is false.
+    pub fn absent_if_false(&self, fill: &dyn ParamResolver) -> Option<Value> {
         match self {
-            Check::IpPresent(Present { address, dev: None }) => network::absent(address, fill),
+            Check::IpPresent(Present { address, dev: None }) => network::known_address(address, fill),
             _ => None,
         }
     }
 }
 
 impl Action {
-    /// What the change's own check shows if it is true.
-    pub fn fact_if_done(&self, fill: &dyn ParamResolver) -> Option<Fact> {
+    /// The address that no interface has if the change's own check is true.
+    pub fn absent_if_done(&self, fill: &dyn ParamResolver) -> Option<Value> {
         match self {
-            Action::IpDel(Del { address, .. }) => network::absent(address, fill),
+            Action::IpDel(Del { address, .. }) => network::known_address(address, fill),
             _ => None,
         }
     }

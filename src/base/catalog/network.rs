@@ -10,7 +10,6 @@
 
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver, Recipe, RecipeUndo};
-use crate::plan::Fact;
 use crate::shell::{Value, Word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -214,10 +213,10 @@ pub(super) fn del(p: &Del, fill: &dyn ParamResolver) -> Result<Recipe, String> {
     })
 }
 
-/// The fact that no interface has this address, if the address is known when planning.
-pub(super) fn absent(address: &Param, fill: &dyn ParamResolver) -> Option<Fact> {
+/// An address in its canonical form, if it is known when planning.
+pub(super) fn known_address(address: &Param, fill: &dyn ParamResolver) -> Option<Value> {
     let address = CheckedParams::new(fill).take_param("address", address, ParamShape::Address).ok()??;
-    Some(Fact::AddressAbsent(address.into()))
+    Some(address.into())
 }
 
 /// Checks from one node whether another one answers at its own address. An answer is a sign of life. No answer proves nothing,

@@ -78,7 +78,7 @@ impl Operation {
         self.is_one_of(&["mount", "umount", "link"])
     }
     /// Whether a later operation reverses this one, if both concern the same object.
-    pub(super) fn is_reversed_by(&self, later: &Operation) -> bool {
+    pub fn is_reversed_by(&self, later: &Operation) -> bool {
         REVERSES.contains(&(self.0.as_str(), later.0.as_str()))
     }
     /// Whether it may remove an obstacle for another operation on the same object.

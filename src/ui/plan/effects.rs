@@ -1,24 +1,67 @@
-//! Which changes of a plan end the effect of earlier ones. A run learns this as it goes; a printed script must know it beforehand.
+//! How the changes of a plan relate to later steps. A run learns this as it goes; a printed script must know it beforehand.
+//!
+//! Steps are named by their numbers in the plan, as the variables of the script are.
 
 use crate::plan::{Change, Plan, Step, StepKind, Undo};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
+#[derive(Default)]
 pub(crate) struct Effects<'p> {
-    /// The number of each step, by instance. The script's variables are named after it.
     numbers: HashMap<&'p str, usize>,
-    /// By instance: the later changes on the same node that reverse it.
-    reversed_by: HashMap<&'p str, Vec<&'p str>>,
+    reversed: HashSet<usize>,
+    /// The temporary changes that each change reverses.
+    ended: HashMap<usize, Vec<usize>>,
+    /// The instances of each id that an `implied-by` names.
+    implying: HashMap<&'p str, Vec<usize>>,
+}
+
+/// What a later change has that makes it worth comparing with an earlier one.
+#[derive(PartialEq, Eq, Hash)]
+enum Trait<'p> {
+    Runs(&'p [u8]),
+    Checks(&'p [u8], bool),
+    Reverses(&'p str),
 }
 
 impl<'p> Effects<'p> {
     pub(crate) fn of(plan: &'p Plan) -> Self {
-        let changes: Vec<&Step> = plan.steps().filter(|step| step.is_change()).collect();
-        let reversed_by = changes.iter().enumerate().map(|(at, step)| {
-            let later = changes[at + 1..].iter().filter(|later| reverses(plan, later, step));
-            (step.instance.as_str(), later.map(|later| later.instance.as_str()).collect())
-        });
-        let numbers = plan.steps().map(|step| step.instance.as_str()).zip(1..).collect();
-        Effects { numbers, reversed_by: reversed_by.collect() }
+        let steps: Vec<(&Step, usize)> = plan.steps().zip(1..).collect();
+        let mut effects =
+            Effects { numbers: steps.iter().map(|(s, n)| (s.instance.as_str(), *n)).collect(), ..Self::default() };
+        let named: HashSet<&str> = plan.steps().filter_map(|step| step.implied_by.as_deref()).collect();
+        let mut by_trait: HashMap<Trait<'_>, Vec<(&Step, usize)>> = HashMap::new();
+        let mut by_operation: HashMap<String, Vec<(&Step, usize)>> = HashMap::new();
+        for &(step, number) in steps.iter().rev().filter(|(step, _)| step.is_change()) {
+            if named.contains(step.id.as_str()) {
+                effects.implying.entry(&step.id).or_default().push(number);
+            }
+            let mut wanted = vec![Trait::Reverses(&step.id)];
+            let mut own: Vec<Trait<'_>> = step.reverses.iter().map(|id| Trait::Reverses(id)).collect();
+            let mut candidates: Vec<(&Step, usize)> = Vec::new();
+            if let StepKind::Change(change) = &step.what {
+                if let Undo::Run(undo) = &change.undo {
+                    wanted.push(Trait::Runs(&undo.text.0));
+                }
+                wanted.extend(change.done.iter().map(|done| Trait::Checks(&done.command.text.0, !done.not)));
+                own.extend(change.done.iter().map(|done| Trait::Checks(&done.command.text.0, done.not)));
+                own.push(Trait::Runs(&change.run.text.0));
+                let opposite =
+                    by_operation.iter().filter(|(kind, _)| change.kind.is_reversed_by(&kind.as_str().into()));
+                candidates.extend(opposite.flat_map(|(_, steps)| steps));
+                by_operation.entry(change.kind.to_string()).or_default().push((step, number));
+            }
+            candidates.extend(wanted.iter().filter_map(|key| by_trait.get(key)).flatten());
+            for (_, later) in candidates.into_iter().filter(|(later, _)| reverses(plan, later, step)) {
+                effects.reversed.insert(number);
+                if !step.temporary {
+                    break;
+                }
+                let ended = effects.ended.entry(later).or_default();
+                ended.extend((!ended.contains(&number)).then_some(number));
+            }
+            own.into_iter().for_each(|key| by_trait.entry(key).or_default().push((step, number)));
+        }
+        effects
     }
 
     /// 0 for a check of a proof.
@@ -26,24 +69,30 @@ impl<'p> Effects<'p> {
         self.numbers.get(step.instance.as_str()).copied().unwrap_or(0)
     }
 
-    pub(crate) fn is_reversed_by(&self, step: &Step, later: &Step) -> bool {
-        self.reversed_by.get(step.instance.as_str()).is_some_and(|all| all.contains(&later.instance.as_str()))
+    /// Whether no later change reverses this one.
+    pub(crate) fn lasts(&self, step: &Step) -> bool {
+        !self.reversed.contains(&self.number(step))
     }
 
-    /// Whether a step is a change that no later one reverses.
-    pub(crate) fn lasts(&self, step: &Step) -> bool {
-        self.reversed_by.get(step.instance.as_str()).is_some_and(Vec::is_empty)
+    /// The temporary changes that a step reverses.
+    pub(crate) fn ended_by(&self, step: &Step) -> Vec<usize> {
+        self.ended.get(&self.number(step)).cloned().unwrap_or_default()
+    }
+
+    /// The changes with this id, if an `implied-by` names it.
+    pub(crate) fn implying(&self, id: &str) -> Vec<usize> {
+        self.implying.get(id).cloned().unwrap_or_default()
     }
 }
 
 fn reverses(plan: &Plan, later: &Step, earlier: &Step) -> bool {
-    let by_commands = match (&later.what, &earlier.what) {
+    let by_commands = || match (&later.what, &earlier.what) {
         (StepKind::Change(later), StepKind::Change(earlier)) => {
             matches!(&earlier.undo, Undo::Run(undo) if *undo == later.run) || have_opposite_checks(later, earlier)
         }
         _ => false,
     };
-    later.place == earlier.place && (by_commands || later.reverses.contains(&earlier.id) || plan.ends(later, earlier))
+    later.place == earlier.place && (by_commands() || later.reverses.contains(&earlier.id) || plan.ends(later, earlier))
 }
 
 fn have_opposite_checks(one: &Change, other: &Change) -> bool {

@@ -7,6 +7,10 @@ use super::status::{proof_before, proofs};
 use crate::plan::{Check, Location, Look, OnFailure, Plan, Stage, Step, StepKind, TrueOn, Undo, brings};
 use crate::shell::{ShellCommand, variable_name};
 use crate::ui::labels::node_name;
+use std::collections::HashMap;
+
+/// Each guard is compared with all earlier changes. The guards of later steps are asked only at their turn.
+const MOST_GUARDED_STEPS: usize = 300;
 
 pub(crate) enum PartItem<'a> {
     Stage(usize, &'a Stage),
@@ -75,15 +79,17 @@ impl<'a> PartBuilder<'a> {
         let steps: Vec<(&Stage, &Step)> =
             plan.stages.iter().flat_map(|s| s.steps.iter().map(move |step| (s, step))).collect();
         let mut guards: Vec<(&Step, &Look, bool)> = Vec::new();
-        for (at, (stage, step)) in steps.iter().enumerate() {
-            let Some(guard) = plan.guards.iter().find(|guard| guard.step == step.instance) else { continue };
+        let by_step: HashMap<&str, &Look> =
+            plan.guards.iter().map(|guard| (guard.step.as_str(), &guard.look)).collect();
+        for (at, (stage, step)) in steps.iter().enumerate().take(MOST_GUARDED_STEPS) {
+            let Some(guard) = by_step.get(step.instance.as_str()) else { continue };
             let is_certain = stage.preconditions().next().is_none() && step.when.is_none() && !step.if_reachable;
             let can_refuse = step.early != Some(false) && step.on_failure != OnFailure::Continue;
             let is_known = node_name(&step.place).is_some() && step.runtime_vars().is_empty();
             let is_elsewhere = |other: &Step| matches!(other.place, Location::Node(_)) && other.place != step.place;
             let mut earlier = steps[..at].iter().map(|(_, s)| *s).filter(|s| s.is_change() && !is_elsewhere(s));
             if is_certain && can_refuse && is_known && !earlier.clone().any(|earlier| plan.prepares(earlier, step)) {
-                guards.push((step, &guard.look, earlier.any(|earlier| brings(earlier, step))));
+                guards.push((step, guard, earlier.any(|earlier| brings(earlier, step))));
             }
         }
         let (current, next) = (self.parts.last().map(|part| part.place), plan.steps().next().map(|step| &step.place));

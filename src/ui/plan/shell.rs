@@ -37,7 +37,8 @@ pub fn render(plan: &Plan) -> Vec<u8> {
     let of_parts = parts.iter().flat_map(|p| &p.items);
     let continued = of_parts.filter_map(|i| if let PartItem::Continued(n) = i { Some(*n) } else { None }).collect();
     let (known, effects, library) = (PrintedValues::from_plan(plan), Effects::of(plan), Library::read());
-    let mut sh = ScriptWriter { plan, known, effects, library, continued, out: Vec::new() };
+    let has_temporary = plan.steps().any(|step| step.temporary);
+    let mut sh = ScriptWriter { plan, known, effects, library, has_temporary, continued, out: Vec::new() };
     sh.head(parts.len());
     let several = parts.len() > 1;
     (0..parts.len()).for_each(|at| sh.part(at, &parts));
@@ -52,6 +53,7 @@ pub(super) struct ScriptWriter<'a> {
     known: PrintedValues<'a>,
     pub(super) effects: Effects<'a>,
     library: Library,
+    has_temporary: bool,
     /// Numbers of the stages that continue in another part than that of their condition.
     continued: BTreeSet<usize>,
     out: Vec<u8>,
@@ -154,7 +156,9 @@ impl<'a> ScriptWriter<'a> {
             own.iter().for_each(|(name, body)| self.bytes(&shell::function_definition(name, body)));
             self.line("}");
         }
-        self.announce_temporary_changes(at, parts);
+        if self.has_temporary {
+            self.announce_temporary_changes(at, parts);
+        }
         self.line("hawiz_begin");
         let provided: BTreeSet<String> = part.items.iter().flat_map(sets_variables).collect();
         // The heading of the undos stands before the first one.
@@ -328,9 +332,8 @@ impl<'a> ScriptWriter<'a> {
             self.bytes(format!(" {name}").as_bytes());
         }
         self.out.push(b'\n');
-        let plan = self.plan;
-        for earlier in plan.steps().filter(|earlier| step.implied_by.as_ref() == Some(&earlier.id)) {
-            self.line(&format!("hawiz_implied {}", self.effects.number(earlier)));
+        for number in step.implied_by.as_ref().map(|id| self.effects.implying(id)).unwrap_or_default() {
+            self.line(&format!("hawiz_implied {number}"));
         }
         if let Some(when) = &step.when {
             self.function("hawiz_w", &when.command, "</dev/null");
@@ -383,13 +386,12 @@ impl<'a> ScriptWriter<'a> {
 
     /// Keeps the result of a change for later steps, and tells which temporary changes it has ended.
     fn after_change(&mut self, step: &Step) {
-        let (plan, number) = (self.plan, self.effects.number(step));
+        let number = self.effects.number(step);
         self.line(&format!("hawiz_result_{number}=$hawiz_result"));
-        if plan.steps().any(|later| later.implied_by.as_ref() == Some(&step.id)) {
+        if !self.effects.implying(&step.id).is_empty() {
             self.line(&format!("hawiz_time_{number}=$(date +%s)"));
         }
-        let ended = plan.steps().filter(|earlier| earlier.temporary && self.effects.is_reversed_by(earlier, step));
-        for number in ended.map(|earlier| self.effects.number(earlier)).collect::<Vec<_>>() {
+        for number in self.effects.ended_by(step) {
             self.line(&format!("hawiz_reversed {number}"));
         }
     }
