@@ -65,7 +65,9 @@ impl Inspector<'_> {
                 node.and_then(|n| self.look(&stage.id, &stage.title, &n, look, purpose, PRECONDITION_DEADLINE));
             match (result.map(|s| s.answer), purpose) {
                 (Some(LookAnswer::Yes), LookPurpose::When) | (Some(LookAnswer::No), LookPurpose::Before) => {}
-                (Some(LookAnswer::No), LookPurpose::When) if !self.dirty => {
+                (Some(LookAnswer::No), LookPurpose::When)
+                    if !self.dirty || stage.steps.iter().any(|s| self.early.has(s)) =>
+                {
                     self.out.skipped.insert(stage.id.clone(), "its condition is not true".into());
                     return self.has_nothing_to_do(&stage.steps);
                 }
@@ -129,7 +131,7 @@ impl Inspector<'_> {
                 .map(|s| s.answer)
             {
                 Some(LookAnswer::Yes) => {}
-                Some(LookAnswer::No) if !self.dirty => {
+                Some(LookAnswer::No) if !self.dirty || self.early.has(step) => {
                     self.out.skipped.insert(step.instance.clone(), "its condition is not true".into());
                     return;
                 }
