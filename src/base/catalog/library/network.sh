@@ -70,12 +70,12 @@ address_asked() {
   return 1
 }
 arping_free() {
-  # ADDRESS DEV: does nobody but this node answer for it? By ARP, with either
-  # kind of arping
+  # ADDRESS DEV [COUNT]: does nobody but this node answer for it? By ARP, with
+  # either kind of arping
   if address_asked "$1" "$2"; then return 0; fi
   command -v arping >/dev/null || { echo 'arping is missing: nobody can be asked' >&2; exit 126; }
   case $(arping -V 2>&1) in
-  *Habets*) _o=$(arping -0 -c 3 -i "$2" "$1" 2>&1) || :
+  *Habets*) _o=$(arping -0 -c "${3-3}" -i "$2" "$1" 2>&1) || :
     case $_o in
     *' bytes from '*) _r=taken ;;
     *[1-9]' packets transmitted, 0 packets received'*) _r=free ;;
@@ -84,7 +84,7 @@ arping_free() {
     # Unlike the others, it also asks where nobody can answer. $_l is from address_asked.
     case $_r-$_l in free-*[\<,]NOARP[,\>]* | free-*'<LOOPBACK'*) _r='?' _o="$2 has no ARP: silence proves nothing" ;;
     esac ;;
-  *) _r=0; _o=$(arping -D -c 3 -I "$2" "$1" 2>&1) || _r=$?
+  *) _r=0; _o=$(arping -D -c "${3-3}" -I "$2" "$1" 2>&1) || _r=$?
     case $_r-$_o in
     *'not ARPable'*) _r='?' ;;
     0-*) _r=free ;;
@@ -101,15 +101,21 @@ arping_free() {
 }
 neighbour_free() {
   # ADDRESS DEV: the same for IPv6. The kernel asks: a question without an
-  # answer leaves FAILED behind
+  # answer leaves FAILED behind. It does not ask while it remembers a holder, which may be the former one
   if address_asked "$1" "$2"; then return 0; fi
+  ip -6 neigh flush to "$1" dev "$2" >/dev/null 2>&1 || :
+  _known=$(ip -6 neigh show to "$1" dev "$2") || exit 126
   _o=$(ping -6 -n -c 3 -w 4 -I "$2" "$1" 2>&1) || :
   _n=$(ip -6 neigh show to "$1" dev "$2") || exit 126
-  case $_o$_n in
-  *' bytes from '* | *lladdr*) printf 'another node answers on %s\n' "$1"; return 1 ;;
-  *FAILED* | *INCOMPLETE*) printf 'nobody answers on %s\n' "$1" ;;
-  *) printf 'cannot ask for %s: %s\n' "$1" "$_o" >&2; return 126 ;;
+  case $_known-$_o$_n in
+  *' bytes from '*) printf 'another node answers on %s\n' "$1"; return 1 ;;
+  *lladdr*lladdr*) _o="this node still remembers a holder; run \`ip -6 neigh del $1 dev $2\` as root" ;;
+  *transmitted*lladdr*) printf 'another node answers on %s\n' "$1"; return 1 ;;
+  *transmitted*FAILED* | *transmitted*INCOMPLETE*) printf 'nobody answers on %s\n' "$1"; return 0 ;;
+  *transmitted* | *nreachable*) _o="it is in no network of $2; add a route: ip -6 route add $1 dev $2" ;;
   esac
+  printf 'cannot ask for %s: %s\n' "$1" "$_o" >&2
+  return 126
 }
 may_run() {
   # TOOL CAPABILITY: is the tool here, and has this login the capability (its
@@ -151,7 +157,14 @@ address_fits() {
   may_run ip 12 || return
   _a=$(address_list "$1") || return 126
   case $_a in
-  '') if link_dead "$2" "$1"; then return 4; fi ;;
+  '') if link_dead "$2" "$1"; then return 4; fi
+    case $1 in *:*) ! grep -qsx 1 "/proc/sys/net/ipv6/conf/$2/disable_ipv6" ||
+      { printf 'IPv6 is disabled on %s (sysctl -w net/ipv6/conf/%s/disable_ipv6=0)\n' "$2" "$2"; return 4; } ;;
+    esac ;;
+  *": $2 "*dadfailed*)
+    printf '%s\n' "$_a" | awk '/dadfailed/ {
+      print $4 " is on " $2 ", but unusable (dadfailed): remove it with `ip addr del " $4 " dev " $2 "`"; exit }'
+    return 1 ;;
   *": $2 "*) printf '%s is on %s already\n' "$1" "$2"; return 1 ;;
   *) printf '%s\n' "$_a" | awk '{ sub(/\/.*/, "", $4); print $4 " is on another interface of this node: " $2; exit }'
     return 1 ;;
@@ -255,7 +268,8 @@ each_place_of() {
 }
 address_back() {
   # ADDRESS STATE: adds it again where address_gone found it, then the routes
-  # that went with it, and tells the neighbours
+  # that went with it, and tells the neighbours. IPv6 finds another holder by itself
+  case $1 in *:*) ;; *) _address_not_taken "$1" "$2" ;; esac
   printf '%s\n' "$2" | while read -r _dev _how; do
     case $_dev in '' | route:) continue ;; esac
     (place_back "$1" "$_dev" "$_how")
@@ -264,6 +278,13 @@ address_back() {
   case $1 in *:*) return ;; esac
   for _dev in $(printf '%s\n' "$2" | awk 'NF && !/^(lo|route:) / && !seen[$1]++ { print $1 }'); do
     _arping_announces 3 "$1" "$_dev"
+  done
+}
+_address_not_taken() {
+  # ADDRESS STATE: ends the script if another host has taken it since. One that cannot be asked is no obstacle
+  for _dev in $(printf '%s\n' "$2" | awk 'NF && !/^(lo|route:) / && !seen[$1]++ { print $1 }'); do
+    _said=$(arping_free "$1" "$_dev" 1 2>/dev/null) || [ $? != 1 ] ||
+      { echo $_said "- not added again; remove it there first" >&2; exit 125; }
   done
 }
 place_back() {
