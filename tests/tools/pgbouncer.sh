@@ -106,6 +106,21 @@ steps 0 "$(host "'shop'" 127.0.0.5)"
 ! is_linked || fail "the connection is left"
 steps 0 "$(host "'shop'" 127.0.0.4)"
 
+say "a client that a pause could not stop does not stay on the former host"
+psql -XAtqw -h "$dir/one" -p 6432 -U x -d shop -c 'select 1' >client.log 2>&1 &
+await is_linked
+console one 'PAUSE shop' >pause.log 2>&1 &
+is_held() { console one 'SHOW DATABASES' | grep -q '^shop|.*|1|0$'; }
+await is_held
+steps 0 "$(host "'shop'" 127.0.0.5)"
+says "all its clients lost their connection"
+! is_linked || fail "the connection is left"
+is_held || fail "the pause has ended"
+console one 'RESUME shop'
+
+say "the settings of a user for other connections do not count"
+(export PGTARGETSESSIONATTRS=read-write PGCHANNELBINDING=require && steps 0 "$(host "'shop'" 127.0.0.4)")
+
 say "a socket that a service manager passes in is found"
 if pgbouncer -V | grep -q 'systemd: yes'; then
   printf '%s\n' '[databases]' 'shop = host=127.0.0.1' '[pgbouncer]' 'auth_type = any' "unix_socket_dir = $dir/unused" >three.ini

@@ -86,7 +86,8 @@ _pgbouncer_each() {
 pgbouncer_console() {
   # -c COMMAND...: what the admin console answers; 124: nothing within 5 seconds. The
   # user that PgBouncer runs as needs no password at its socket
-  set -- env -u PGOPTIONS -u PGSERVICE -u PGHOSTADDR \
+  set -- env -u PGOPTIONS -u PGSERVICE -u PGHOSTADDR -u PGTARGETSESSIONATTRS -u PGCHANNELBINDING -u PGREQUIREAUTH \
+    -u PGREQUIREPEER -u PGGSSENCMODE -u PGGEQO \
     timeout 5 psql -XAqw -h "${_at%/*}" -p "${_at##*.}" -U pgbouncer -d pgbouncer "$@"
   if [ "$(id -u)" = "$_uid" ]; then "$@"; else runuser -u "$(id -nu "$_uid")" -- "$@"; fi
 }
@@ -145,8 +146,8 @@ pgbouncer_pause_pool() {
   _r=0; _o=$(pgbouncer_console -c "$_order" 2>&1) || _r=$?
   case $_r-$_o in
   0-* | *'already suspended/paused'*) ;;
-  124-*)
-    echo "note: clients of $1 still use the server after 5 seconds; they lose their connection when it stops" >&2 ;;
+  124-*) echo "note: clients of $1 still use the server after 5 seconds;" \
+    'they lose their connection when it stops or is replaced' >&2 ;;
   *) printf '%s\n' "$_o" >&2; return "$_r" ;;
   esac
 }
@@ -278,21 +279,27 @@ pgbouncer_set_host() {
 }
 _pgbouncer_close_pools() {
   # ENTRIES DATABASE...: closes all connections of those that are not paused, because those to
-  # a dead server would fill the pool. `*` is each database that has no entry of its own
+  # a dead server would fill the pool. Also those of a paused one if a client still uses the former
+  # host; it stays paused. `*` is each database that has no entry of its own
   [ $# -gt 1 ] || return 0
   _named=$(printf '%s\n' "$1" | cut -f 1)
   shift
-  _o=$(pgbouncer_console -c 'SHOW DATABASES')
+  _o=$(pgbouncer_console -c 'SHOW SERVERS' -c 'SHOW DATABASES')
   _open=$(printf '%s\n' "$_o" | _e=$_named awk -F '|' -v own=" $* " '
-    NR == 1 { for (i = 1; i <= NF; i++) if ($i == "paused") at = i; all = NF; next }
-    NF != all || $at != 0 || $1 == "pgbouncer" { next }
+    /^(name\|host|type\|user)\|/ { servers = $1 == "type"; for (i = 1; i <= NF; i++) at[$i] = i; all = NF; next }
+    servers { if ($4 == "active" && ("close_needed" in at) && $at["close_needed"] == 1) used[$3]; next }
+    NF != all || $at["paused"] != 0 && !($1 in used) || $1 == "pgbouncer" { next }
     index(own, " " $1 " ") || index(own, " * ") && !index("\n" ENVIRON["_e"] "\n", "\n" $1 "\n") {
-      name = $1; gsub(/"/, "\"\"", name); print name }')
+      name = $1; gsub(/"/, "\"\"", name); print $at["paused"], name }')
   [ -n "$_open" ] || return 0
   _whole=$(_pgbouncer_paused_whole)
   [ "$_whole" = 0 ] || return 0
   printf '%s\n' "$_open" | while IFS= read -r _db; do
-    pgbouncer_console -c "KILL \"$_db\"" -c "RESUME \"$_db\"" </dev/null
+    case $_db in
+    '0 '*) pgbouncer_console -c "KILL \"${_db#* }\"" -c "RESUME \"${_db#* }\"" ;;
+    *) pgbouncer_console -c "KILL \"${_db#* }\""
+      echo "note: a client of ${_db#* } still used the former host, so all its clients lost their connection" >&2 ;;
+    esac </dev/null
   done
 }
 _pgbouncer_accepts() {
@@ -332,16 +339,17 @@ _pgbouncer_lines() {
 }
 _pgbouncer_left_behind() {
   # HOST DATABASE: prints the other addresses to which it still has connections. A reload only
-  # marks them. Those of a paused database stay, because closing them would end its waiting clients
+  # marks them. During a pause only those count that a client uses: closing them ends the waiting clients too
   _o=$(pgbouncer_console -c 'SHOW DATABASES' -c 'SHOW SERVERS') || return 126
   _named=$(_pgbouncer_entries "$_config" | cut -f 1)
   _to=$(printf '%s\n' "$_o" | _e=$_named awk -F '|' -v d="$2" '
     /^(name\|host|type\|user)\|/ { servers = $1 == "type"; for (i = 1; i <= NF; i++) at[$i] = i; next }
     !servers { paused[$1] = $at["paused"]; next }
-    !("close_needed" in at) || $at["close_needed"] != 1 || paused[$3] == 1 { next }
-    $3 == d || d == "*" && !index("\n" ENVIRON["_e"] "\n", "\n" $3 "\n") { print $at["addr"] }' | sort -u)
-  [ -n "$_to" ] && [ "$(_pgbouncer_paused_whole)" = 0 ] || return 0
-  printf '%s\n' "$_to" | grep -vxF -e "$1" -e "$(getent ahosts "$1" | cut -d ' ' -f 1)" || :
+    !("close_needed" in at) || $at["close_needed"] != 1 || paused[$3] == 1 && $4 != "active" { next }
+    $3 == d || d == "*" && !index("\n" ENVIRON["_e"] "\n", "\n" $3 "\n") { print $at["addr"], $4 }')
+  [ -n "$_to" ] || return 0
+  [ "$(_pgbouncer_paused_whole)" = 0 ] || _to=$(printf '%s\n' "$_to" | grep ' active$') || return 0
+  printf '%s\n' "$_to" | cut -d ' ' -f 1 | sort -u | grep -vxF -e "$1" -e "$(getent ahosts "$1" | cut -d ' ' -f 1)" || :
 }
 _pgbouncer_none_left() {
   # HOST DATABASE...: has none of them a connection to a former host?
