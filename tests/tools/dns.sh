@@ -12,7 +12,8 @@ zone() { # FILE RECORD...
   printf '%s\n' "\$TTL 86400" '@ SOA ns root 1 3600 600 86400 300' '@ NS ns' 'ns A 127.0.0.1' "$@" >"$file"
 }
 zone inside 'db A 10.0.0.2' 'same A 10.0.0.1' 'both A 10.0.0.2' 'both AAAA fd00::2' 'alias 5 CNAME short' 'short 5 A 10.0.0.1' \
-  'sub NS elsewhere.test.' '*.wild 5 A 10.0.0.7' 'own.wild 5 A 10.0.0.7' '*.own.wild 5 A 10.0.0.7'
+  'sub NS elsewhere.test.' '*.wild 5 A 10.0.0.7' 'own.wild 5 A 10.0.0.7' '*.own.wild 5 A 10.0.0.7' \
+  'old DNAME one.test.' '*.led 3600 CNAME short'
 zone outside 'db 5 A 10.0.0.1'
 zone two '@ NS ns2' 'ns2 A 127.0.0.1' 'ns2 A 127.0.0.2' 'db 5 A 10.0.0.2'
 cp two copy
@@ -48,6 +49,13 @@ says "[Already]"
 never_says "note:"
 steps 4 "$(record db.one.test 10.0.0.3 wrong)"
 says "does not accept updates"
+steps 4 "$(record db.one.test 10.0.0.1 missing)"
+says "the key $dir/missing.key cannot be read"
+
+say "resolvers also keep an alias, and the answer that there is no address"
+steps 0 "$(record db.led.one.test 10.0.0.1)" "$(record new.one.test 10.0.0.1)"
+says "had a TTL of 3600"
+says "had a TTL of 300"
 
 say "the undo leaves a name to its wildcard, and restores a record of its own"
 steps 0 "$(record db.wild.one.test 10.0.0.1)" "$(record own.wild.one.test 10.0.0.1)"
@@ -60,6 +68,8 @@ has own.wild.one.test "5 10.0.0.7"
 say "the address of an alias is not its own"
 steps 4 "$(record alias.one.test 10.0.0.1)"
 says "is an alias"
+steps 4 "$(record db.old.one.test 10.0.0.1)"
+says "(DNAME)"
 
 say "a name in a delegated zone is refused early"
 steps 4 "$(record db.sub.one.test 10.0.0.1)"
@@ -76,6 +86,9 @@ steps 0 "$(record db.two.test 10.0.0.1)"
 says "ns2.two.test still gives 10.0.0.2 at 127.0.0.2"
 steps 0 "$(record db.two.test 10.0.0.2)"
 never_says "note:"
+undo
+says "ns2.two.test still gives 10.0.0.2"
+steps 0 "$(record db.two.test 10.0.0.2)"
 kill "$second"
 wait "$second" || :
 steps 0 "$(record db.two.test 10.0.0.1)"

@@ -7,6 +7,7 @@ _dns_question() {
     +comments +answer +authority "+time=$_time" +tries=2 2>&1) ||
     { printf '%s\n' "${_o:-$_server does not answer}" >&2; return 126; }
   case $_o in
+  *"n't read key"* | *'not read key'*) echo "the key $_key cannot be read" >&2; return 126 ;;
   *'flags: qr aa'*) printf '%s\n' "$_o" ;;
   *'status: NOTAUTH'*) echo "$_server does not accept the key $_key" >&2; return 126 ;;
   *) echo "$_server is not a name server of the zone of ${2%.}" >&2; return 126 ;;
@@ -45,7 +46,7 @@ dns_record_is() {
 }
 _dns_servers_behind() {
   # SERVER KEY NAME TYPE ADDRESS: asks all name servers of the zone at the same time, and
-  # prints a sentence for each that does not give this address
+  # prints a sentence for each that does not give this address, or these sorted lines of them
   _zone=$(_dns_question "$1" "$2" 1 -q "$3." -t SOA | awk '$4 == "SOA" { print $1; exit }')
   _names=$(_dns_records_of "$1" "$2" 1 "${_zone%.}" NS | cut -d ' ' -f 2)
   [ -n "$_names" ] || echo "The other name servers were not asked: $1 did not name them."
@@ -70,13 +71,32 @@ _dns_address_behind() {
     _gives=$(_dns_records_of "$2" "$3" 1 "$4" "$5") ||
       { [ -n "$3" ] && _gives=$(_dns_records_of "$2" '' 1 "$4" "$5"); } ||
       { echo "The name server $1 does not answer for the zone at $2, so its address for $4 is not known."; return 0; }
-    _gives=$(printf '%s\n' "$_gives" | cut -d ' ' -f 2)
+    _gives=$(printf '%s\n' "$_gives" | cut -d ' ' -f 2 | sort)
     [ "$_gives" != "$6" ] || return 0
   done
   echo "The name server $1 still gives" ${_gives:-no address} \
     "at $2, until it has fetched the zone (NOTIFY, or SOA refresh)."
 }
+_dns_key_fits() {
+  # KEY: can it be read, if there is one? If not, dig and nsupdate would go on unsigned
+  _o=$([ -z "$1" ] || nsupdate -k "$1" 2>&1 </dev/null) || :
+  case $_o in *'not read key'* | *'not create key'*) ;; *) return 0 ;; esac
+  echo "the key $1 cannot be read (${_o##*: }): correct \`key\`, or let this login read the file"
+  return 1
+}
 dns_records_replace() {
+  # SERVER NAME ADDRESS [KEY]: an undo. Gives the name the records of standard input
+  # again, and notes who may still answer with the address
+  _dns_key_fits "${4-}" >&2 || return 1
+  case $3 in *:*) _type=AAAA ;; *) _type=A ;; esac
+  _had=$(_dns_records_of "$1" "${4-}" 2 "$2" "$_type" 2>/dev/null </dev/null) || _had=
+  _dns_update "$@" || return
+  _has=$(_dns_records_of "$1" "${4-}" 2 "$2" "$_type" 2>/dev/null) || return 0
+  _dns_servers_behind "$1" "${4-}" "$2" "$_type" "$(printf '%s\n' "$_has" | cut -d ' ' -f 2 | sort)" 2>/dev/null |
+    sed 's/^/note: /' >&2
+  [ -z "$_has" ] || printf '%s\n' "$_had" | _dns_note_ttl "$2" "${_has%% *}"
+}
+_dns_update() {
   # SERVER NAME ADDRESS [KEY]: replaces the name's records of this address family,
   # in one update, by the lines of standard input: TTL ADDRESS
   case $3 in *:*) _type=AAAA ;; *) _type=A ;; esac
@@ -85,12 +105,19 @@ dns_records_replace() {
     echo send; } | nsupdate -t 10 ${4:+-k "$4"}
 }
 _dns_record_set() {
-  # SERVER NAME ADDRESS TTL [KEY]: makes this the only record of its family. Resolvers keep
-  # an answer for the TTL that it had when they asked, so a longer one is noted
+  # SERVER NAME ADDRESS TTL [KEY]: makes this the only record of its family. Resolvers also keep
+  # the CNAME of a wildcard, and the answer that there is no address, which has the TTL of the SOA record
   case $3 in *:*) _type=AAAA ;; *) _type=A ;; esac
-  _had=$(_dns_records_of "$1" "${5-}" 2 "$2" "$_type")
-  echo "$4 $3" | dns_records_replace "$1" "$2" "$3" "${5-}"
-  printf '%s\n' "$_had" | awk -v n="$2" -v ttl="$4" '$1 > ttl + 0 { long = $1; all = all " " $2 }
+  _had=$(_dns_question "$1" "${5-}" 2 -q "$2." -t "$_type") || return 126
+  echo "$4 $3" | _dns_update "$1" "$2" "$3" "${5-}"
+  printf '%s\n' "$_had" | awk -v n="$2." -v t="$_type" '
+    ($4 == t || $4 == "CNAME") && tolower($1) == tolower(n) { print $2, $5; any = 1 }
+    $4 == "SOA" && !any { print $2, "no address" }' | _dns_note_ttl "$2" "$4"
+}
+_dns_note_ttl() {
+  # NAME TTL: reads the former answers, a line each: TTL VALUE. Resolvers keep one for the
+  # TTL that it had when they asked, so a longer one is noted
+  awk -v n="$1" -v ttl="$2" '$1 > ttl + 0 { long = $1; $1 = ""; all = all $0 }
     END { if (long) print "note: " n " had a TTL of " long "; resolvers may answer with" all " for so many seconds," \
       " also after a failover in that time" }' >&2
 }
@@ -100,9 +127,14 @@ dns_update_fits() {
   for _t in dig nsupdate; do
     command -v "$_t" >/dev/null || { echo "$_t is missing: install bind9-dnsutils or bind-utils"; return 1; }
   done
+  _dns_key_fits "${3-}" || return 1
   _o=$(printf '%s\n' "server $1" "prereq nxrrset $2. CNAME" send | nsupdate -t 5 ${3:+-k "$3"} 2>&1) && {
     # The parent of a delegated zone accepts the update too, but never answers with it.
-    _o=$(_dns_question "$1" "${3-}" 2 -q "$2." -t A 2>&1) && return
+    _o=$(_dns_question "$1" "${3-}" 2 -q "$2." -t A 2>&1) && {
+      printf '%s\n' "$_o" | awk -v n="$2" '$4 == "DNAME" && index(tolower(n) ". ", "." tolower($1) " ") {
+        print n " is below the alias " $1 " (DNAME): use the name that it leads to"; exit 1 }'
+      return
+    }
     echo "$(printf '%s\n' "$_o" | tail -n 1): \`server\` must be the primary of the zone that has the name"
     return 1
   }
