@@ -3,7 +3,7 @@
 //! Invariant: the last server of a backend that is up is never taken out. Each change that takes one out first finds another one
 //! on the node, in the same text, and connects to it. A configuration that would leave no server is not loaded.
 //! Invariant: states are read from `show servers state`. If a server or backend does not exist, its state is unknown.
-//! Invariant: only servers that are out of service are stored (`keep`).
+//! Invariant: only servers that are out of service are stored (`keep`), and those whose weight the file had already.
 //!
 //! If several nodes may be active, a failover changes which servers get requests. HAProxy does this at run time, by its stats
 //! socket (`level admin`). It does not confirm a command, so the result is checked. HAProxy forgets these states when it is
@@ -141,6 +141,16 @@ const OBEYS: &str = "haproxy_obeys @socket@ @server@";
 /// Stops unless another server is up. The `exit` is needed for printed scripts, which may run without `set -e`.
 const SPARE: &str = "haproxy_spare @socket@ @backend@ @server@ || exit 1\n";
 
+/// The part of a guard for a change that writes to `keep`.
+pub(super) fn may_keep(keeps: bool) -> &'static str {
+    if keeps { " &&\n  _haproxy_may_keep @keep@" } else { "" }
+}
+
+/// The part of a guard for a change that puts the server into service.
+pub(super) fn may_return(keeps: bool) -> String {
+    format!("_haproxy_may_return @socket@ @backend@ @server@{}", if keeps { " @keep@" } else { "" })
+}
+
 /// Sets the server's state to `wanted`. `looks` is its state afterwards; `before` and `after` precede the change and its undo.
 fn becomes(
     p: &Kept,
@@ -162,8 +172,8 @@ fn becomes(
     let done = args.fill_look(&format!("haproxy_is {looks} @socket@ @backend@ @server@{kept}"));
     let run = args.fill_change(&format!("{before}{}", tell(wanted)));
     let undo = args.fill_change(&format!("{after}{}", tell("\"$before\"")));
-    let others = if before == SPARE { " &&\n  haproxy_others @socket@ @backend@ @server@" } else { "" };
-    let guard = args.fill_look(&format!("{OBEYS} @backend@{others}"));
+    let fits = if before == SPARE { "haproxy_others @socket@ @backend@ @server@".into() } else { may_return(keeps) };
+    let guard = args.fill_look(&format!("{OBEYS} @backend@{} &&\n  {fits}", may_keep(keeps)));
     Ok(Recipe { guard: Some(guard), ..Recipe::plain(done, run, RecipeUndo::Run(undo)) })
 }
 
@@ -232,12 +242,14 @@ pub(super) fn load(p: &Load, fill: &dyn ParamResolver) -> Result<Recipe, String>
          without_systemd reload @unit@ || systemctl reload @unit@",
     );
     let undo = RecipeUndo::None("the undo of its configuration loads that".into());
-    Ok(Recipe::plain(args.fill_look(RUNS), run, undo).guarded(args.fill_look("haproxy_loads @socket@ @config@ @unit@")))
+    let guard = args.fill_look("_haproxy_may_keep @keep@ &&\n  haproxy_loads @socket@ @config@ @unit@");
+    Ok(Recipe::plain(args.fill_look(RUNS), run, undo).guarded(guard))
 }
 pub(super) fn kept(p: &Backends, fill: &dyn ParamResolver) -> Result<Value, String> {
     let mut args = CheckedParams::new(fill);
     args.take_param("socket", &p.socket, ParamShape::Path)?;
     args.take_param("keep", &p.keep, ParamShape::Path)?;
     args.take_list("backends", &p.backends, ParamShape::Name)?;
-    Ok(args.fill_look("for _backend in @backends@; do haproxy_kept @socket@ \"$_backend\" @keep@ || exit $?; done"))
+    Ok(args
+        .fill_look("for _backend in @backends@; do _haproxy_stays_out @socket@ \"$_backend\" @keep@ || exit $?; done"))
 }

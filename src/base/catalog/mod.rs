@@ -213,7 +213,7 @@ catalogue! {
         "owns" Owns(guard::Record) => guard::owns,
         /// The boot guard is installed completely, and systemd has loaded it. It does not apply to nodes without systemd.
         "boot-guarded" BootGuarded(guard::Guard) => guard::guarded,
-        /// HAProxy sends new connections to the server. While the server is starting, the check waits.
+        /// The server is in service and works. A `backup` server counts too, although it gets connections only while no other one is up.
         "haproxy-up" HaproxyUp(haproxy::Server) => haproxy::up,
         /// HAProxy reports the server as down: its health check fails, or it was taken out.
         "haproxy-down" HaproxyDown(haproxy::Server) => haproxy::down,

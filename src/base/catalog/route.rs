@@ -3,7 +3,7 @@
 //! Invariant: a check asks the running server. What a restart would lose does not count as done.
 //! Invariant: an undo restores what the check printed before the change.
 
-use super::haproxy::Kept;
+use super::haproxy::{Kept, may_keep, may_return};
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamList, ParamResolver, Recipe, RecipeUndo};
 use schemars::JsonSchema;
@@ -83,7 +83,11 @@ pub(super) fn haproxy_only(p: &Kept, fill: &dyn ParamResolver) -> Result<Recipe,
         args.fill_change(&format!("haproxy_set_states @socket@ @backend@ @server@=ready{keep}")),
         RecipeUndo::Run(args.fill_change(&format!("haproxy_set_states @socket@ @backend@ \"$before\"{keep} &&\n  _haproxy_stands_back @socket@ @backend@ @server@"))),
     )
-    .guarded(args.fill_look("haproxy_obeys @socket@ @server@ @backend@ &&\n  _haproxy_only_fits @socket@ @backend@ @server@")))
+    .guarded(args.fill_look(&format!(
+        "haproxy_obeys @socket@ @server@ @backend@{} &&\n  {} &&\n  _haproxy_only_fits @socket@ @backend@ @server@",
+        may_keep(keeps),
+        may_return(keeps)
+    ))))
 }
 
 const PAUSE: &str = "_pgbouncer_each @config@ pgbouncer_pause_pool @database@";

@@ -29,11 +29,11 @@ haproxy_tell() {
 }
 haproxy_rows() {
   # SOCKET BACKEND: its servers, a line each: NAME OPERATIONAL ADMINISTRATIVE
-  # WEIGHT ADDRESS PORT, as HAProxy has them; 126: there is no such backend
+  # WEIGHT ADDRESS PORT AGENT (1: it is asked), as HAProxy has them; 126: there is no such backend
   _rows=$(haproxy_ask "$1" "show servers state $2") || return $?
   case $_rows in
   1"
-"*) printf '%s\n' "$_rows" | awk 'NR > 2 && NF > 14 { print $4, $6, $7, $8, $5, $19 }' ;;
+"*) printf '%s\n' "$_rows" | awk 'NR > 2 && NF > 14 { print $4, $6, $7, $8, $5, $19, int($15 / 4) % 2 }' ;;
   *) printf '%s: %s\n' "$2" "$_rows" >&2; return 126 ;;
   esac
 }
@@ -57,11 +57,39 @@ haproxy_obeys() {
   done
 }
 haproxy_others() {
-  # SOCKET BACKEND SERVER: a guard. Has the backend another server at all? Which
-  # of them are up may change until the change is made
+  # SOCKET BACKEND SERVER: a guard. Has the backend another server that is up? The
+  # change asks again
   _rows=$(haproxy_rows "$1" "$2" 2>&1) || { printf '%s\n' "$_rows"; return 4; }
   printf '%s\n' "$_rows" | awk -v s="$3" '$1 != s { found = 1 } END { exit !found }' ||
     { echo "$2 has no server but $3"; return 4; }
+  _said=$(haproxy_spare "$1" "$2" "$3" 2>&1) && return
+  [ $? != 126 ] || { printf '%s\n' "$_said" >&2; return 126; }
+  printf '%s\n' "$_said" | tail -n 1
+  return 4
+}
+_haproxy_may_return() {
+  # SOCKET BACKEND SERVER [FOLDER]: a guard. Would `state ready` put it into service, at its port?
+  _rows=$(haproxy_rows "$1" "$2") || return $?
+  set -- "$1" "$2" "$3" "${4-}" $(printf '%s\n' "$_rows" | awk -v s="$3" '$1 == s { print $3, $5, $6 }')
+  if [ $((${5-0} & 18)) != 0 ]; then
+    echo "$3 in $2 is out of service because the server that it tracks (\`track\`) is: make that one ready first"
+    return 1
+  fi
+  [ -n "$4" ] && [ -r "$4/$2.state" ] && _set=$(_haproxy_settings "$1" "$2" 2>/dev/null) || return 0
+  _port=$(printf '%s\n' "backend $2" "$_set" | grep -v ':[-+][0-9]' | haproxy_servers - "$2" |
+    awk -v s="$3" '$1 == s && $2 > 0 { print $2 }')
+  [ -n "$_port" ] && [ "$_port" != "${7-}" ] &&
+    awk -v s="$3" -v p="${7-}" '$4 == s && $19 == p { kept = 1 } END { exit !kept }' "$4/$2.state" || return 0
+  echo "$3 in $2 has port $_port in the configuration, but keeps port $7 by $4/$2.state:" \
+    "tell HAProxy \`set server $2/$3 addr $6 port $_port\`"
+  return 1
+}
+_haproxy_may_keep() {
+  # FOLDER: a guard. Can a file be written there? A missing folder would be made
+  _in=$1
+  until [ -e "$_in" ] || [ "$_in" = "${_in%/*}" ]; do _in=${_in%/*}; _in=${_in:-/}; done
+  [ -d "$_in" ] || { echo "\`keep\` cannot be written: $_in is no folder"; return 1; }
+  _said=$(may_change "$_in") || { echo "\`keep\` cannot be written: $_said"; return 1; }
 }
 haproxy_loads() {
   # SOCKET CONFIG UNIT: a guard. Would the unit load this configuration? HAProxy tests
@@ -95,15 +123,34 @@ haproxy_takes() {
   # port of its own is believed
   case $1@$2 in [0-9a-f]*@[1-9]*) port_is_open "$1" "$2" 2>&1 ;; esac
 }
+_haproxy_serves() {
+  # SOCKET BACKEND SERVER ADDRESS PORT: does a server work that HAProxy has for up? Prints why not.
+  # After maintenance or a start it is up unchecked. 4: only its health check can tell, and has not yet
+  _set=$(_haproxy_settings "$1" "$2" 2>/dev/null) || _set='option unknown-check'
+  _by=$(printf '%s\n' "$_set" | awk -v s="$3" '$1 == "option" && $2 ~ /(chk|-check)$/ { check = 1 }
+    $1 == "source" { apart = 1 }
+    $1 ~ /^(default-server|server-template)$/ || $1 == "server" && $2 == s {
+      if (/ (source|namespace|socks4) |:[-+][0-9]/) apart = 1
+      if (/ (port|addr|ssl|check-ssl)( |$)/) check = 1 }
+    END { print apart ? "check" : check ? "both" : "connection" }')
+  [ "$_by" = check ] || _said=$(haproxy_takes "$4" "$5") || { _r=$?; printf '%s\n' "$_said"; return "$_r"; }
+  [ "$_by" != connection ] || return 0
+  # `UP 1/3`: one failure takes it down. A check that is still missing after 20 seconds is not waited for.
+  _stat=$(haproxy_ask "$1" 'show stat') || return $?
+  printf '%s\n' "$_stat" | awk -F , -v b="$2" -v s="$3" '$1 != b || $2 != s || $37 == "" { next }
+    $18 ~ /^UP 1\// || $18 == "UP" && $37 ~ /INI/ { print "its health check has not confirmed that yet"
+      if ($24 < 20) exit 4
+      print "note: no health check has confirmed yet that " s " in " b " is up" | "cat >&2" }'
+}
 haproxy_is() {
   # WHAT SOCKET BACKEND SERVER: up, down, drained or out (in maintenance)?
   # Prints what may be said to `set server … state` to have it as it is now. Of
   # the administrative state 1, 2 and 32 are maintenance, 8 and 16 a drain; 4
   # (`disabled` in the configuration) and 64 say nothing of what it is now
   _rows=$(haproxy_rows "$2" "$3") || return $?
-  _row=$(printf '%s\n' "$_rows" | awk -v s="$4" '$1 == s { print $2, $3, $4, $5, $6 }')
+  _row=$(printf '%s\n' "$_rows" | awk -v s="$4" '$1 == s { print $2, $3, $4, $5, $6, $7 }')
   if [ -z "$_row" ]; then echo "no server $4 in $3" >&2; return 126; fi
-  _what=$1 _who="$4 in $3"
+  _what=$1 _who="$4 in $3" _socket=$2 _backend=$3 _server=$4
   set -- $_row
   _is=ready
   [ $(($2 & 24)) = 0 ] || _is=drain
@@ -112,35 +159,36 @@ haproxy_is() {
   printf '%s\n' "$_is"
   echo "$_who: $_is, $_runs, weight $3" >&2
   case $_what-$_is-$_runs in
-  up-ready-starting | up-ready-stopping) return 4 ;;
-  up-ready-up)
+  up-ready-stopping) return 4 ;;
+  up-ready-up | up-ready-starting) # `slowstart` only lowers its weight
     [ "$3" != 0 ] || return 1
     _no=0
-    _said=$(haproxy_takes "$4" "$5") || _no=$?
+    _said=$(_haproxy_serves "$_socket" "$_backend" "$_server" "$4" "$5") || _no=$?
     [ "$_no" = 0 ] || printf 'HAProxy has %s for up, but %s\n' "$_who" "$_said" >&2
     return "$_no" ;;
-  down-*-down | drained-drain-* | drained-maint-* | out-maint-*) ;;
+  out-maint-*) [ "$6" = 0 ] || echo "note: $_who has an agent check: the answer \`ready\` ends its maintenance" >&2 ;;
+  down-*-down | drained-drain-* | drained-maint-*) ;;
   *) return 1 ;;
   esac
 }
 haproxy_spare() {
   # SOCKET BACKEND SERVER: is another server of the backend up, and does it take
-  # a connection now?
+  # a connection now? 4: its health check has not told yet
   _rows=$(haproxy_rows "$1" "$2") || return $?
   _up=$(printf '%s\n' "$_rows" | awk -v s="$3" '
-    $1 != s && $2 == 2 && $3 % 4 == 0 && int($3 / 8) % 8 == 0 && $4 > 0 { print $1 "@" $5 "@" $6 }')
+    $1 != s && ($2 == 1 || $2 == 2) && $3 % 4 == 0 && int($3 / 8) % 8 == 0 && $4 > 0 { print $1 "@" $5 "@" $6 }')
   if [ -z "$_up" ]; then echo "no server but $3 is up in $2" >&2; return 1; fi
-  _spare=''
+  _spare='' _none=1
   for _one in $_up; do
     _name=${_one%%@*} _at=${_one#*@} _r=0
-    _said=$(haproxy_takes "${_at%@*}" "${_at#*@}") || _r=$?
+    _said=$(_haproxy_serves "$1" "$2" "$_name" "${_at%@*}" "${_at#*@}") || _r=$?
     case $_r in
     0) _spare="$_spare $_name" ;;
-    1) echo "HAProxy has $_name in $2 for up, but $_said" >&2 ;;
+    1 | 4) echo "HAProxy has $_name in $2 for up, but $_said" >&2; [ "$_r" = 1 ] || _none=4 ;;
     *) printf '%s\n' "$_said" >&2; return 126 ;;
     esac
   done
-  if [ -z "$_spare" ]; then echo "no server but $3 serves in $2" >&2; return 1; fi
+  if [ -z "$_spare" ]; then echo "no server but $3 serves in $2" >&2; return "$_none"; fi
   echo "up in $2 besides $3:$_spare" >&2
 }
 haproxy_idle() {
@@ -254,7 +302,8 @@ haproxy_servers() {
 haproxy_keep() {
   # SOCKET BACKEND FOLDER [CONFIG]: writes down which servers of the backend are
   # out of service, for HAProxy to read when it starts. With CONFIG: as that has
-  # their ports (those in the file would win), and only if it leaves one in service
+  # their ports (those in the file would win), and only if it leaves one in service.
+  # An address is left out, or it would win over a host name. A weight stays if the file had one
   _state=$(haproxy_ask "$1" "show servers state $2") || return $?
   case $_state in
   1"
@@ -264,7 +313,8 @@ haproxy_keep() {
   _ports=''
   [ -z "${4-}" ] || _ports=$(haproxy_servers "$4" "$2") || return $?
   mkdir -p "$3" && _new=$(mktemp "$3/$2.XXXXXX") || return 1
-  { printf '%s\n' "$_ports" | sed 's/^./at &/'; printf '%s\n' "$_state"; } | awk -v b="$2" '
+  _weighted=$(awk '!/^#/ && NF > 14 && $8 != $9 { printf " %s ", $4 }' "$3/$2.state" 2>/dev/null) || :
+  { printf '%s\n' "$_ports" | sed 's/^./at &/'; printf '%s\n' "$_state"; } | awk -v b="$2" -v w="$_weighted" '
     $1 == "at" { port[$2] = $3; off[$2] = $4; all++; next }
     NF < 15 || /^#/ { if (NF) print; next }
     { maint = $7 % 2; was = int($7 / 4) % 2; drain = int($7 / 8) % 2 }
@@ -272,7 +322,7 @@ haproxy_keep() {
       # HAProxy forgets what was told of it where `disabled` has come or gone
       out += maint || drain || off[$4] > was; was = was && off[$4]
       $7 = maint + 4 * off[$4] + 8 * drain; delete off[$4] }
-    maint || was || drain { if ($19 > 65535) $19 %= 65536; print }
+    maint || was || drain || $8 != $9 && index(w, " " $4 " ") { $5 = "-"; if ($19 > 65535) $19 %= 65536; print }
     END { for (s in off) out += off[s]
       if (all && out == all) { print "all servers of " b " are out of service" | "cat >&2"; exit 1 } }' >"$_new" &&
     chmod 644 "$_new" && mv -f "$_new" "$3/$2.state" || { rm -f "$_new"; return 1; }
@@ -289,6 +339,26 @@ haproxy_kept() {
     NF < 5 || NF > 14 || s != "" && $1 != s { next }
     out($3) != kept[$1] + 0 { print "of " $1 " in " b " something else is kept"; no = 1 }
     END { exit no + 0 }' >&2
+}
+_haproxy_forgets() {
+  # BACKEND FOLDER SETTINGS: prints what the backend lacks to read its file in that folder. A relative
+  # name depends on `server-state-base`, so only its last part is compared
+  _name=$(printf '%s\n' "$3" | awk '$1 == "load-server-state-from-file" { how = $2 }
+    $1 == "server-state-file-name" { name = $2 } END { if (how == "local") print name }')
+  case $_name in
+  *'$'* | "$2/$1.state" | "$1.state" | [!/]*"/$1.state") return 0 ;;
+  /*"/$1.state") [ ! "${_name%/*}" -ef "$2" ] || return 0 ;;
+  esac
+  echo "$1 needs \`load-server-state-from-file local\` and \`server-state-file-name $2/$1.state\`."
+}
+_haproxy_stays_out() {
+  # SOCKET BACKEND FOLDER: are the servers that are out of service stored there, and does HAProxy read that?
+  haproxy_kept "$1" "$2" "$3" || return
+  printf '%s\n' "$_rows" | awk '$3 % 2 != int($3 / 4) % 2 || int($3 / 8) % 2 { any = 1 } END { exit !any }' || return 0
+  _set=$(_haproxy_settings "$1" "$2" 2>/dev/null) ||
+    { echo "note: the configuration of $2 could not be read; it may not load $3/$2.state" >&2; return 0; }
+  _why=$(_haproxy_forgets "$2" "$3" "$_set")
+  [ -z "$_why" ] || { echo "HAProxy would forget the states: $_why" >&2; return 1; }
 }
 haproxy_runs() {
   # SOCKET CONFIG SIGN: does it run what stands in CONFIG? One of its backends is

@@ -25,7 +25,7 @@ _haproxy_out_of_reach() {
   # not reach. After a reload the former process keeps its own; with nbproc each process does
   _info=$(haproxy_ask "$1" 'show info') && _rows=$(haproxy_rows "$1" "$2") || return 126
   _pid=$(printf '%s\n' "$_info" | sed -n 's/^Pid: //p')
-  printf '%s\n' "$_rows" | while read -r _name _runs _admin _weight _address _port; do
+  printf '%s\n' "$_rows" | while read -r _name _runs _admin _weight _address _port _agent; do
     case $3-$_name in "is-not-$4") continue ;; is-not-* | "is-$4") ;; *) continue ;; esac
     case $_address in *:*) _to="[$_address]" ;; [0-9]*) _to=$_address ;; *) continue ;; esac
     case $_port in [1-9]*) _to="$_to and dport = :$_port" ;; esac
@@ -136,15 +136,16 @@ _haproxy_note_only() {
   _notes=$(
     if _set=$(_haproxy_settings "$1" "$2" 2>/dev/null); then
       _haproxy_ignores_maintenance "$1" "$2" "$_set"
-      printf '%s\n' "$_set" | _k=${4-} awk -v b="$2" '$1 == "force-persist" { forced = 1 }
-        $1 == "load-server-state-from-file" { how = $2 } $1 == "server-state-file-name" { named = 1 }
-        END { if (forced) print b " has `force-persist`: clients that match it still reach a server in maintenance."
-          if (ENVIRON["_k"] != "" && (how != "local" || !named))
-            print "HAProxy forgets this choice at a reload or restart: " b " needs `load-server-state-from-file" \
-              " local` and `server-state-file-name " ENVIRON["_k"] "/" b ".state`." }'
+      printf '%s\n' "$_set" | awk -v b="$2" '$1 == "force-persist" { forced = 1 }
+        END { if (forced) print b " has `force-persist`: clients that match it still reach a server in maintenance." }'
+      _why=${4:+$(_haproxy_forgets "$2" "$4" "$_set")}
+      [ -z "$_why" ] || echo "HAProxy forgets this choice at a reload or restart: $_why"
     else
       echo "The configuration of $2 could not be read. If it has \`option persist\`, clients may reach other servers."
     fi
+    haproxy_rows "$1" "$2" | awk -v b="$2" -v s="$3" '$1 != s && $7 { all = all " " $1 }
+      END { if (all != "") print b " has an agent check for" all ": the answer `ready` ends the maintenance, and" \
+        " clients reach that server again. Let the agent answer only `up` or `down`." }'
     _haproxy_note_reach "$1" "$2" is-not "$3" 2>&1 | sed 's/^note: //'
   ) || :
   [ -z "$_notes" ] || echo "note: $(printf '%s\n' "$_notes" | tr '\n' ' ')" >&2

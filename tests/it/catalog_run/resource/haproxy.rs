@@ -124,8 +124,9 @@ fn a_configuration_that_haproxy_would_not_load_is_known_before() {
         w.add_stub("id", "echo 0");
         let config = w.file("haproxy.cfg", "backend web\n");
         let made = recipe(&format!(
-            "haproxy-load = {{ socket = '/s', config = '{}', sign = 'loaded_', unit = 'haproxy', backends = ['web'], keep = '/k' }}",
-            config.display()
+            "haproxy-load = {{ socket = '/s', config = '{}', sign = 'loaded_', unit = 'haproxy', backends = ['web'], keep = '{}/k' }}",
+            config.display(),
+            w.dir.display()
         ));
         let guard = with_library_functions(made.guard.as_ref().expect("it has one")).to_display();
         // 2: no fault, but no listener, which another file of the configuration has.
