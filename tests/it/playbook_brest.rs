@@ -3,6 +3,7 @@
 //! Invariants: each is a dry run first, which changes nothing; then real; then again on the finished system, where nothing
 //! is left to be done. After every move one server holds the floating address, and it is the leader.
 
+mod identity;
 mod zone;
 
 use crate::support::CommandOutput;
@@ -611,9 +612,10 @@ fn a_leader_without_a_majority_is_not_taken_for_a_zone_that_works() {
     }
     zone.cluster.hawiz(&["run", "return", "--on", "front2", "--yes"]).exits_with(0).prints("alone");
     assert_eq!(zone.leader(), "front1");
-    zone.cluster.hawiz(&["run", "address", "--yes"]).exits_with(4).prints("2 of 5 lead or follow");
-    let resync = ["run", "return", "--on", "front2", "--set", "resync=true", "--yes"];
-    zone.cluster.hawiz(&resync).exits_with(4).prints("2 of 5 are in the term of the leader");
+    zone.cluster.hawiz(&["run", "address", "--yes"]).exits_with(4).prints("only 2 of 5 are in its term");
+    answers(&zone, &JOIN.replace("front4", "front2"));
+    let resync = ["run", "return", "--on", "front2", "--set", "resync=true", "--yes", "--answers", "answers.toml"];
+    zone.cluster.hawiz(&resync).exits_with(4).prints("only 2 of 5 are in its term");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
-const PROGRAMS: [&str; 21] = [
+const PROGRAMS: [&str; 22] = [
     "systemctl",
     "pgrep",
     "ip",
@@ -33,6 +33,7 @@ const PROGRAMS: [&str; 21] = [
     "vgs",
     "getent",
     "ping",
+    "curl",
 ];
 /// Every server there is; the first of them are members of the zone.
 const ALL: [&str; 5] = ["front1", "front2", "front3", "front4", "front5"];
@@ -183,12 +184,17 @@ impl Zone {
     }
     /// Power off: nothing of it runs, nobody gets in, and the others elect.
     pub fn kill(&self, node: &str) {
-        self.cluster.write_file(&format!("w/{node}/dead"), "");
+        self.fault(node, "dead");
+    }
+    /// A server is `dead`, `cut` off from its peers or `hung`, and the others elect.
+    pub fn fault(&self, node: &str, fault: &str) {
+        self.cluster.write_file(&format!("w/{node}/{fault}"), "");
+        let asked = if fault == "hung" { ALL[4] } else { node };
         let dir = &self.cluster.dir;
         let show = Command::new(dir.join("bin/onezone"))
             .args(["show", "0"])
             .env("W", dir.join("w"))
-            .env("NODE", node)
+            .env("NODE", asked)
             .output()
             .expect("it is a program");
         assert!(show.status.success(), "{}", String::from_utf8_lossy(&show.stderr));
