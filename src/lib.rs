@@ -44,6 +44,7 @@
 //! | [`load`] | finds and reads site file, playbook and answers file; makes the plan |
 //! | `console` | output settings of this process; prints to its standard streams |
 //! | [`cli`] | flags and subcommands, with the texts of `--help` |
+//! | [`model`] | simulated nodes with faults, against which the engine can run |
 //! | [`engine`] | executes a plan: gates, checks, changes, proofs, rollback |
 //! | [`prompt`] | asks the operator, or takes answers from a file |
 //! | [`session`] | runs commands on the nodes, with locks and records there |
@@ -75,6 +76,7 @@ pub mod commands;
 mod console;
 pub mod journal;
 pub mod load;
+pub mod model;
 pub mod planner;
 pub mod playbook;
 pub mod prompt;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level modules, lowest first, each with the modules that it may import. A module may only
 /// import modules above it in this list, so there are no circular imports.
-const IMPORTS: [(&str, &str); 30] = [
+const IMPORTS: [(&str, &str); 31] = [
     ("shell", ""),
     ("signal", ""),
     ("spelling", ""),
@@ -35,6 +35,7 @@ const IMPORTS: [(&str, &str); 30] = [
     ("session", "escape journal mask node_client plan records secrets shell transport"),
     ("prompt", "digest escape plan playbook question records shell signal site ui"),
     ("engine", "catalog mask node_client plan problem question records shell signal spelling suggestion"),
+    ("model", "engine node_client records shell signal"),
     ("console", "cli escape problem suggestion ui"),
     ("load", "cli console digest plan planner playbook problem prompt shell site spelling suggestion translate trust"),
     (
@@ -195,7 +196,8 @@ fn no_imports_are_circular() {
 }
 
 /// Parts that decide what is run. They get everything passed in, so tests can run them without a node.
-const CORE: [&str; 9] = [
+const CORE: [&str; 10] = [
+    "src/model",
     "src/base/catalog",
     "src/engine",
     "src/base/node_client.rs",

@@ -2,7 +2,7 @@
 //! after a lost link.
 //!
 //! The engine does not know whether a node is this machine, a shell behind `via` or a host behind
-//! SSH. [`crate::session::Fleet`] is the real implementation; tests have their own.
+//! SSH. [`crate::session::Fleet`] is the real implementation; [`crate::model`] has a simulated one.
 //!
 //! Invariant: a missing exit code is `None`, never 0.
 //! Invariant: [`ClaimStatus::Never`] is only reported of a claim that was made final, so that
@@ -272,20 +272,19 @@ pub fn closed(node: &str, why: &str) -> (String, String) {
 /// The nodes of one run.
 ///
 /// Invariant: no method asks or prints anything, and no method repeats a change.
+/// Invariant: a default body only calls other methods, so no client can leave a feature out unnoticed.
 pub trait NodeClient {
     /// Starts opening sessions in the background. Errors are reported by [`NodeClient::greet`].
-    fn preconnect(&mut self, _nodes: &[String]) {}
+    fn preconnect(&mut self, nodes: &[String]);
     /// Waits until the sessions with these nodes are open or have failed, but no longer than `within`.
     /// Returns the nodes that have not answered yet. [`NodeClient::greet`] reports the errors.
-    fn await_sessions(&mut self, _nodes: &[String], _within: Duration) -> Vec<SilentNode> {
-        Vec::new()
-    }
+    fn await_sessions(&mut self, nodes: &[String], within: Duration) -> Vec<SilentNode>;
     /// Names the looks that will probably be taken next on one node, in this order. The client may
     /// send them along with the next request there, and [`NodeClient::look_all`] returns their
     /// answers, unless a change was started on any node since. Wrong predictions do no harm.
-    fn look_ahead(&mut self, _node: &str, _looks: Vec<NextLook>) {}
+    fn look_ahead(&mut self, node: &str, looks: Vec<NextLook>);
     /// Sends these looks now, so that the node takes them while hawiz works on another one.
-    fn send_looks_ahead(&mut self, _node: &str) {}
+    fn send_looks_ahead(&mut self, node: &str);
     /// Greets nodes in parallel. The answers have the order of the nodes.
     fn greet_all(&mut self, nodes: &[String]) -> Vec<Result<Greeting, Unreachable>> {
         nodes.iter().map(|n| self.greet(n)).collect()
@@ -330,37 +329,27 @@ pub trait NodeClient {
         nodes.iter().map(|n| self.lock(n, run, marker, holder)).collect()
     }
     /// Only these nodes get a replica of the journal from now on. Before the first call all do.
-    fn replicate_to(&mut self, _nodes: &[String]) {}
+    fn replicate_to(&mut self, nodes: &[String]);
     /// The generation of this run's lock on a node.
-    fn lock_generation(&self, _node: &str) -> Option<String> {
-        None
-    }
+    fn lock_generation(&self, node: &str) -> Option<String>;
     /// Releases a stale lock. Its holder must be known to have ended, from the records of this
     /// control host or from a replica on one of `others`. Returns whose lock it was and how that is
     /// known. Returns `None` if that is unknown or a step still runs there; then nothing was
     /// changed.
-    fn release_stale_lock(&mut self, _node: &str, _others: &[String]) -> Option<String> {
-        None
-    }
+    fn release_stale_lock(&mut self, node: &str, others: &[String]) -> Option<String>;
     /// The addresses that the session with a node uses, as far as they are known: the one that its
     /// sshd reports, and the one that was connected to.
-    fn reached(&self, _node: &str) -> Vec<String> {
-        Vec::new()
-    }
+    fn reached(&self, node: &str) -> Vec<String>;
 
     /// Other runs that have begun a step on the node since this run's last one. The node reports
     /// them with its lock.
-    fn later_runs(&self, _node: &str) -> Vec<String> {
-        Vec::new()
-    }
+    fn later_runs(&self, node: &str) -> Vec<String>;
     /// Asks nodes in parallel, with a short timeout, whether this run still has their locks.
     /// [`NodeClient::lock_taken_by`] returns the results. A node that has confirmed its lock a
     /// moment ago is not asked again.
-    fn check_locks(&mut self, _nodes: &[String], _within: Duration) {}
+    fn check_locks(&mut self, nodes: &[String], within: Duration);
     /// Describes who has taken this run's lock of the node, by the last answer. Sends nothing.
-    fn lock_taken_by(&mut self, _node: &str) -> Option<String> {
-        None
-    }
+    fn lock_taken_by(&mut self, node: &str) -> Option<String>;
     /// Releases the lock and marks the run as finished. The node deletes a finished run's record
     /// after 30 days; a new lock removes the mark.
     fn unlock(&mut self, node: &str, run: &str) -> Result<(), Unreachable>;
@@ -374,9 +363,7 @@ pub trait NodeClient {
     fn break_lock(&mut self, node: &str, reason: &str) -> Result<Option<String>, Unreachable>;
     /// Writes a system record on a node, whole or not at all. An older record never replaces a
     /// newer one. Needs the lock. Fails if the record is not there afterwards.
-    fn write_system_record(&mut self, _node: &str, _register: &SystemRecord) -> Result<(), String> {
-        Err("it keeps no system record".into())
-    }
+    fn write_system_record(&mut self, node: &str, record: &SystemRecord) -> Result<(), String>;
     /// Writes a system record on several nodes in parallel. The results have the order of the nodes.
     fn write_system_records(&mut self, nodes: &[String], record: &SystemRecord) -> Vec<Result<(), String>> {
         nodes.iter().map(|node| self.write_system_record(node, record)).collect()
@@ -386,7 +373,7 @@ pub trait NodeClient {
     /// then ask for its status.
     fn start(&mut self, node: &str, claim: &Claim, sent: &PreparedCommand) -> StartResult;
     /// Announces how many steps will start at the same time on each of these nodes.
-    fn prepare_parallel_steps(&mut self, _nodes: &BTreeMap<String, usize>) {}
+    fn prepare_parallel_steps(&mut self, nodes: &BTreeMap<String, usize>);
     /// Claims and starts several steps, on several nodes in parallel. The results have the order of
     /// the steps. Each step is then followed with [`NodeClient::poll`].
     fn start_all(&mut self, steps: &[StepStart]) -> Vec<StartResult> {
@@ -395,9 +382,7 @@ pub trait NodeClient {
     /// Claims a step like [`NodeClient::start`] and writes its script to the node, to be started on
     /// a terminal there. Returns the script's path. Fails if the claim is not certain; then the
     /// script must not be started.
-    fn stage_script(&mut self, _node: &str, _claim: &Claim, _sent: &PreparedCommand) -> Result<String, Refusal> {
-        Err(Refusal::Other("no terminal reaches it".into()))
-    }
+    fn stage_script(&mut self, node: &str, claim: &Claim, sent: &PreparedCommand) -> Result<String, Refusal>;
     /// Waits up to `wait` for output or the end of the step. After a lost link, the output
     /// continues where it stopped.
     fn poll(&mut self, node: &str, claim: &Claim, wait: Duration) -> StepProgress;
@@ -427,9 +412,9 @@ pub trait NodeClient {
         vec![ProbeRound { began: request.now, ended: Some(request.now), banner, replies }]
     }
     /// Ends the probes in the background, also those that still run on a node. Does not wait.
-    fn stop_watching(&mut self) {}
+    fn stop_watching(&mut self);
     /// Nodes attested as down: stop trying to connect after `within`.
-    fn limit_wait(&mut self, _nodes: &[String], _within: Duration) {}
+    fn limit_wait(&mut self, nodes: &[String], within: Duration);
     /// Writes one line to the node's syslog. Errors are ignored.
     fn syslog(&mut self, node: &str, line: &str);
     /// Closes the session, so that the next request opens a new one.

@@ -10,6 +10,8 @@ use crate::Clock;
 use crate::node_client::*;
 use crate::plan::LookAnswer;
 use crate::records::claim::Claim;
+use crate::records::event::SilentNode;
+use crate::records::system_record::SystemRecord;
 use crate::shell::Value;
 use crate::signal::{Interrupts, StopRequest};
 use std::cell::{Cell, RefCell};
@@ -394,6 +396,37 @@ impl NodeClient for FakeEnvironment {
         self.cluster.borrow().alive.map(String::from)
     }
 
+    fn write_system_record(&mut self, _: &str, _: &SystemRecord) -> Result<(), String> {
+        Err("it keeps no system record".into())
+    }
+
+    // No story depends on these. The simulator of the program has them.
+    fn preconnect(&mut self, _: &[String]) {}
+    fn await_sessions(&mut self, _: &[String], _: Duration) -> Vec<SilentNode> {
+        Vec::new()
+    }
+    fn look_ahead(&mut self, _: &str, _: Vec<NextLook>) {}
+    fn send_looks_ahead(&mut self, _: &str) {}
+    fn replicate_to(&mut self, _: &[String]) {}
+    fn lock_generation(&self, _: &str) -> Option<String> {
+        None
+    }
+    fn release_stale_lock(&mut self, _: &str, _: &[String]) -> Option<String> {
+        None
+    }
+    fn reached(&self, _: &str) -> Vec<String> {
+        Vec::new()
+    }
+    fn later_runs(&self, _: &str) -> Vec<String> {
+        Vec::new()
+    }
+    fn check_locks(&mut self, _: &[String], _: Duration) {}
+    fn lock_taken_by(&mut self, _: &str) -> Option<String> {
+        None
+    }
+    fn prepare_parallel_steps(&mut self, _: &BTreeMap<String, usize>) {}
+    fn stop_watching(&mut self) {}
+    fn limit_wait(&mut self, _: &[String], _: Duration) {}
     fn syslog(&mut self, _: &str, _: &str) {}
     fn reconnect(&mut self, _: &str) {}
 }
