@@ -71,14 +71,14 @@ pub(super) fn run(common: &GlobalArgs, request: ResumeRequest) -> CommandResult 
         }
     };
     let run = run.as_str();
-    let (journal, plan, records) = Journal::open(state_dir, run, &Actor::current().to_string())?;
+    let (journal, first_plan, records) = Journal::open(state_dir, run, &Actor::current().to_string())?;
     let is_takeover = takeover_notes.is_some();
     if !is_takeover {
         refuse_unconfirmed_takeover(run, &records)?;
     }
     let state = RunState::from_records(&records);
     // A failover that became unplanned has another plan since then.
-    let plan = run_selection::with_current_nodes(common, plan.in_force(state.unplanned.is_some()))?;
+    let plan = run_selection::with_current_nodes(common, first_plan.in_force(state.unplanned.is_some()))?;
     let recorded = RecordedRun { id: run, plan: &plan, records: &records, state: &state };
     let undo = check_resumable(state_dir, direction, &recorded, sets).map_err(|mut refusal| {
         // The operator probably meant the newest run.
@@ -105,6 +105,9 @@ pub(super) fn run(common: &GlobalArgs, request: ResumeRequest) -> CommandResult 
         || run_selection::current_system(common).ok().flatten().is_some_and(|s| System::of(&plan).belongs_to(&s));
     let notify = load::notify(common).filter(|_| is_own()).map(|(notify, folder)| NotifySettings { notify, folder });
     let mut active = prepared.attach_journal(journal, answers, &journal::control_hosts(&records), notify);
+    if state.unplanned.is_some() {
+        active.set_first_plan(first_plan);
+    }
     active.restore(state, &records);
     if records.is_empty() {
         // The first process ended before it wrote its first record.

@@ -29,14 +29,21 @@ impl ResumeDryRun<'_> {
     pub fn resume(&self, common: &GlobalArgs) -> CommandResult {
         let ResumeDryRun { plan, state, answer, .. } = *self;
         let mut remaining = unattended::remaining_plan(plan, state);
-        let reversed = engine::reversed_steps(plan, state);
+        let settled = engine::settled_steps(plan, state);
         for (stage, whole) in remaining.stages.iter_mut().zip(&plan.stages) {
             let steps = std::mem::take(&mut stage.steps);
             let find_remaining = |step: &Step| steps.iter().find(|s| s.instance == step.instance).cloned();
-            let recheck = |step: &Step| finished_change(step, state).filter(|s| !reversed.contains(&s.instance));
+            let recheck = |step: &Step| finished_change(step, state).filter(|s| !settled.contains(&s.instance));
             stage.steps = whole.steps.iter().filter_map(|s| find_remaining(s).or_else(|| recheck(s))).collect();
         }
         remaining.stages.retain(|stage| !stage.steps.is_empty());
+        // The run goes on without a silent node that is attested, or that has only finished steps.
+        for step in remaining.stages.iter_mut().flat_map(|stage| &mut stage.steps).filter(|step| step.is_change()) {
+            let Location::Node(node) = &step.place else { continue };
+            let is_finished = matches!(state.outcome(&step.instance), Some(Outcome::Done | Outcome::Already));
+            let is_spare = is_finished || answer.attest.contains(node) && !plan.is_source(node);
+            step.if_reachable |= is_spare && plan.target.as_ref() != Some(node);
+        }
         let is_done = |instance: &str| matches!(state.outcome(instance), Some(Outcome::Done | Outcome::Already));
         remaining.guards.retain(|guard| !is_done(&guard.step));
         // The run has found the active node already. The other nodes must still be inactive.
@@ -54,7 +61,10 @@ impl ResumeDryRun<'_> {
         for step in state.steps_to_undo().iter().filter_map(|id| plan.steps().find(|s| s.instance == **id)) {
             let Some(step_state) = state.steps.get(&step.instance) else { continue };
             match undo_step(step, step_state, state) {
-                Ok(undo) => undos.push(undo),
+                Ok(undo) => {
+                    let is_attested = answer.attest.contains(&step_state.node) && !plan.is_source(&step_state.node);
+                    undos.push(Step { if_reachable: undo.if_reachable || is_attested, ..undo })
+                }
                 Err(why) => without_undo.push(format!("{}: {why}", title(step, state))),
             }
             // A rollback ends at a change that cannot be undone.

@@ -1,10 +1,10 @@
 //! One attempt of a recorded command: starts it, follows it, learns its end, aborts it.
 //!
 //! Invariant: an end is an exit code, *certainly not started*, or unknown. It is never assumed.
-//! Invariant: the locks stay with this run as long as something may still be running.
 
+use super::launch::Permit;
 use super::{Engine, EngineResult};
-use crate::node_client::{ClaimStatus, PreparedCommand, Refusal, StartResult, StepProgress};
+use crate::node_client::{ClaimStatus, Refusal, StartResult, StepProgress, StepStart};
 use crate::plan::Step;
 use crate::question::{Answer, Choice, Question};
 use crate::records::claim::Claim;
@@ -20,6 +20,8 @@ const READ_TIME: Duration = Duration::from_secs(5);
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// After a lost link, hawiz asks for the claim's status for this long. Then it gives up for now.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The same for a node that the run can do without. The service may be down meanwhile.
+const SHORT_RECONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often the output of a finished step is requested again if links break.
 const OUTPUT_RETRIES: u32 = 3;
 /// The largest output that is kept for the operator, in bytes.
@@ -72,7 +74,7 @@ impl Attempt {
     }
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
     pub(super) fn claim(&self, step: &Step, node: &str, suffix: &str) -> Claim {
         let s = self.state.steps.get(&step.instance);
         let attempt = s.map_or(0, |s| if suffix.is_empty() { s.intents.len() } else { s.undo.len() }) as u32 + 1;
@@ -86,16 +88,9 @@ impl Engine<'_> {
     }
 
     /// Starts a recorded command and follows it to its end.
-    pub(super) fn execute(
-        &mut self,
-        step: &Step,
-        node: &str,
-        claim: &Claim,
-        sent: &PreparedCommand,
-    ) -> EngineResult<Attempt> {
-        self.locks.keep = true;
-        let result = self.client.start(node, claim, sent);
-        self.follow_from_start(step, node, claim, result, self.clock.now())
+    pub(super) fn execute(&mut self, step: &Step, permit: Permit<'a>, start: StepStart) -> EngineResult<Attempt> {
+        let result = self.launch(permit, std::slice::from_ref(&start))?.pop().expect("one command was started");
+        self.follow_from_start(step, &start.node, &start.claim, result, self.clock.now())
     }
 
     /// Follows a command that was started at this time.
@@ -119,7 +114,7 @@ impl Engine<'_> {
             StartResult::Refused(why) => Attempt::without_output(AttemptEnd::from_refusal(why)),
             StartResult::Lost(why) => self.end_from_status(step, node, claim, &self.secrets.mask_text(&why))?,
         };
-        self.update_locks(&attempt);
+        self.note_attempt_end(claim, &attempt);
         Ok(attempt)
     }
 
@@ -132,7 +127,7 @@ impl Engine<'_> {
         why: &str,
     ) -> EngineResult<Attempt> {
         let Some(claim) = claim else { return Ok(Attempt::without_output(AttemptEnd::Unknown(why.into()))) };
-        self.locks.keep = true;
+        self.locks.add_running(node, claim);
         let mut attempt = self.end_from_status(step, node, claim, why)?;
         if let AttemptEnd::LinkLostBeforeStart(why) = attempt.end {
             attempt.end = AttemptEnd::NotStarted(why);
@@ -148,16 +143,18 @@ impl Engine<'_> {
             let streams = [out.0, err.0].map(|stream| self.secrets.mask_bytes(&stream));
             streams.iter().for_each(|stream| append_tail(&mut attempt.output, stream));
         }
-        self.update_locks(&attempt);
+        self.note_attempt_end(claim, &attempt);
         Ok(attempt)
     }
 
-    pub(super) fn update_locks(&mut self, attempt: &Attempt) {
+    pub(super) fn note_attempt_end(&mut self, claim: &Claim, attempt: &Attempt) {
         let may_be_running = matches!(
             attempt.end,
             AttemptEnd::Detached(_) | AttemptEnd::NodeUnreachable(_) | AttemptEnd::Aborted(_, ClaimStatus::Running)
         );
-        self.locks.keep = self.together.may_be_running(may_be_running);
+        if !may_be_running {
+            self.locks.remove_ended(claim);
+        }
     }
 
     fn end_from_status(&mut self, step: &Step, node: &str, claim: &Claim, why: &str) -> EngineResult<Attempt> {
@@ -176,6 +173,7 @@ impl Engine<'_> {
         self.record(Event::LinkLost { step: step.instance.clone(), node: node.into(), why: why.into() })?;
         let since = self.clock.now();
         let mut wait = Duration::from_millis(100);
+        let limit = if self.can_do_without(step, node) { SHORT_RECONNECT_TIMEOUT } else { RECONNECT_TIMEOUT };
         loop {
             match self.client.claim_status(node, claim) {
                 Ok(ClaimStatus::Done(code)) => return Ok(Some(AttemptEnd::Exit(code))),
@@ -183,7 +181,7 @@ impl Engine<'_> {
                 Ok(ClaimStatus::Running) => return Ok(None),
                 Ok(ClaimStatus::Unknown(w)) => return Ok(Some(AttemptEnd::Unknown(w))),
                 Err(u) => {
-                    if self.clock.now().saturating_sub(since) > RECONNECT_TIMEOUT || self.pending().is_some() {
+                    if self.clock.now().saturating_sub(since) > limit || self.pending().is_some() {
                         return Ok(Some(AttemptEnd::NodeUnreachable(format!(
                             "{node} cannot be reached to learn its outcome: {}",
                             self.secrets.mask_text(&u.why())
@@ -225,7 +223,7 @@ impl Engine<'_> {
         // It may have ended long ago, while others were followed. Reading that takes a moment.
         let spared = step.deadline.unwrap_or_default().saturating_sub(READ_TIME);
         let mut since = started_at.max(self.clock.now().saturating_sub(spared));
-        let mut output_requests = 0;
+        let (mut output_requests, mut has_ended) = (0, false);
         loop {
             match self.client.poll(node, claim, POLL_INTERVAL) {
                 StepProgress::Output(stderr, bytes) => {
@@ -278,7 +276,12 @@ impl Engine<'_> {
             }
             let Some(limit) = step.deadline else { continue };
             let spent = self.clock.now().saturating_sub(since);
-            if spent < limit {
+            if spent < limit || has_ended {
+                continue;
+            }
+            // hawiz may have been suspended while the command ended in time. Then only its output is still to be read.
+            has_ended = matches!(self.client.claim_status(node, claim), Ok(ClaimStatus::Done(_)));
+            if has_ended {
                 continue;
             }
             let why = format!("took longer than {}s", limit.as_secs());

@@ -6,12 +6,12 @@
 //!
 //! A run that ends in between is resumed like any other: it asks the node for the end of each command.
 
+use super::answers::{MAX_ANSWER_AGE, Subject};
 use super::attempt::{Attempt, AttemptEnd};
-use super::gate::MAX_ANSWER_AGE;
+use super::launch::Permit;
 use super::{Engine, EngineResult, LookResult};
-use crate::node_client::PreparedCommand;
+use crate::node_client::StepStart;
 use crate::plan::{Change, LookAnswer, LookPurpose, Step, StepKind};
-use crate::records::claim::Claim;
 
 /// A change that is needed, and that is to start right after the command before it.
 pub(super) struct Chained<'a> {
@@ -48,38 +48,36 @@ impl<'a> Engine<'a> {
     pub(super) fn execute_chain(
         &mut self,
         (step, change): (&Step, &Change),
-        node: &str,
-        (claim, command): (&Claim, &PreparedCommand),
+        (permit, start): (Permit<'a>, StepStart),
         chain: Vec<Chained<'a>>,
     ) -> EngineResult<Attempt> {
-        let began = self.clock.now();
+        let (began, node) = (self.clock.now(), &start.node.clone());
         let mut members: Vec<&'a Step> = self.steps_from(step).iter().take(1).collect();
         let length = chain.len() + 1;
         if chain.is_empty() {
             self.look_ahead_of_changes(&members, node);
         }
-        let first = self.execute(step, node, claim, command)?;
+        let first = self.execute(step, permit, start)?;
         let mut has_succeeded = self.note_end(step, change, &first);
         for Chained { step, change, before } in chain {
             let is_recent = self.clock.now().saturating_sub(began) < MAX_ANSWER_AGE;
-            if !has_succeeded || !is_recent || self.pending().is_some() || self.ensure_all_locked(node).is_err() {
+            if !has_succeeded || !is_recent || self.pending().is_some() {
                 break;
             }
             let before = before.map(|result| (result.output, result.answer));
             // Its own turn tells why it cannot be run.
-            let Ok((claim, command)) = self.record_intent(step, change, node, before)? else { break };
+            let Ok(permit) = self.permit(&[(step, node)]) else { break };
+            let Ok(start) = self.record_intent(step, change, node, before)? else { break };
             members.push(step);
             if members.len() == length {
                 self.look_ahead_of_changes(&members, node);
             }
             let since = self.working_time();
-            let attempt = self.execute(step, node, &claim, &command)?;
+            let attempt = self.execute(step, permit, start)?;
             has_succeeded = self.note_end(step, change, &attempt);
             self.together.keep_for_turn(step, attempt, since);
         }
         if let Some(last) = members.last().filter(|_| has_succeeded && members.len() == length) {
-            // The retry of a parallel change may end before the others do.
-            self.peers.verified = (!self.together.has_unread()).then(|| (self.clock.now(), Vec::new()));
             self.look_ahead_on_peers(last, node);
         }
         Ok(first)
@@ -89,7 +87,7 @@ impl<'a> Engine<'a> {
     fn note_end(&mut self, step: &Step, change: &Change, attempt: &Attempt) -> bool {
         let has_succeeded = matches!(attempt.end, AttemptEnd::Exit(code) if change.exits.contains(&code));
         if has_succeeded {
-            self.position.succeeded.insert(step.instance.clone(), self.clock.now());
+            self.remember(Subject::Succeeded(step.instance.clone()));
         }
         has_succeeded
     }

@@ -10,9 +10,8 @@ use super::failure::{Failure, FailureAction};
 use super::look::{evidence, undecided_reason};
 use super::outcome::{StepEnd, StepResult};
 use super::{Engine, EngineResult};
-use crate::node_client::PreparedCommand;
+use crate::node_client::{PreparedCommand, StepStart};
 use crate::plan::{Change, LookAnswer, LookPurpose, OnFailure, Step, StepKind};
-use crate::records::claim::Claim;
 use crate::records::event::{Event, Outcome, UNRECORDED};
 use crate::records::run_state::Intent;
 use crate::shell::{ShellCommand, Stdin, StdinPart, Value};
@@ -149,6 +148,9 @@ impl Engine<'_> {
             let ran = matches!(attempt_result, AttemptResult::Ran(_));
             let mut failure = match attempt_result {
                 AttemptResult::CheckAgain => continue,
+                AttemptResult::NotNeeded(StepEnd { outcome: Outcome::Failed(why), code, tail }) => {
+                    Failure { why, code, tail, ..Failure::default() }
+                }
                 AttemptResult::NotNeeded(end) => return Ok(end),
                 AttemptResult::NotPossible(failure) => failure,
                 AttemptResult::Ran(attempt) => match self.interpret_exit(step, change, node, attempt)? {
@@ -162,7 +164,7 @@ impl Engine<'_> {
                     NextAction::TryAgain => break,
                     NextAction::End(end) => return Ok(end),
                     // Nothing was run, so a new try is just a new check.
-                    NextAction::Look(_) if !ran => break,
+                    NextAction::Look(_) if !ran && !self.was_tried(step) => break,
                     NextAction::Look(within) => {
                         match self.verify_change(step, change, node, within, None, String::new())? {
                             StepEnd { outcome: Outcome::Failed(why), .. } => {
@@ -179,19 +181,27 @@ impl Engine<'_> {
 
     /// Checks first. If the change is needed, records the intent and runs it.
     fn try_change(&mut self, step: &Step, change: &Change, node: &str) -> StepResult<AttemptResult> {
-        let was_tried = |e: &Self| e.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0);
+        if change.kind.is_copy() && (self.was_tried(step) || self.position.last_changed_step.is_some()) {
+            self.refresh_copy_source(step)?;
+        }
         let mut before = None;
         if let Some(done) = &change.done {
             let result = self.look_until(step, node, done, LookPurpose::Before, Duration::ZERO)?;
             self.ensure_locked(node)?;
             match result.answer {
-                LookAnswer::Yes if was_tried(self) => {
+                LookAnswer::Yes if self.was_tried(step) => {
                     return self
                         .verify_change(step, change, node, step.within, None, String::new())
                         .map(AttemptResult::NotNeeded);
                 }
                 LookAnswer::Yes if result.nothing_to_do => {
                     return Ok(AttemptResult::NotNeeded(StepEnd::of(Outcome::Skipped(evidence(&result.reply)))));
+                }
+                LookAnswer::Yes if !change.verify.is_empty() && self.is_pending_clean_up(step, node) => {
+                    // An earlier run has made the change, and its verification has failed.
+                    let end = self.verify_change(step, change, node, step.within, None, String::new())?;
+                    let outcome = if end.outcome == Outcome::Done { Outcome::Already } else { end.outcome };
+                    return Ok(AttemptResult::NotNeeded(StepEnd { outcome, ..end }));
                 }
                 LookAnswer::Yes => {
                     return Ok(AttemptResult::NotNeeded(StepEnd::of(
@@ -208,27 +218,32 @@ impl Engine<'_> {
                 }
             }
         }
+        if let Some(outcome) = self.refuse_repeat(step) {
+            return Ok(AttemptResult::NotNeeded(StepEnd::of(outcome)));
+        }
         self.stop_if_interrupted()?;
         if self.lock_and_ask()? {
             return Ok(AttemptResult::CheckAgain);
         }
         let chain = if change.tty { Vec::new() } else { self.check_chain(step, node)? };
-        if step.exclusive {
-            self.before_exclusive_change(node)?;
-        }
-        self.ensure_all_locked(node)?;
-        let (claim, command) = match self.record_intent(step, change, node, before)? {
-            Ok(intent) => intent,
+        let permit = self.permit(&[(step, node)])?;
+        let start = match self.record_intent(step, change, node, before)? {
+            Ok(start) => start,
             Err(result) => return Ok(result),
         };
         if !change.tty {
-            return Ok(AttemptResult::Ran(self.execute_chain((step, change), node, (&claim, &command), chain)?));
+            return Ok(AttemptResult::Ran(self.execute_chain((step, change), (permit, start), chain)?));
         }
         self.share_record()?;
-        Ok(AttemptResult::Ran(self.run_on_terminal(step, change, node, &claim, &command)?))
+        Ok(AttemptResult::Ran(self.run_on_terminal(step, change, permit, start)?))
     }
 
-    /// Records the intent of an attempt. Returns its claim and what is to be sent. The inner error:
+    /// Whether a command of this step may have begun in this run.
+    pub(super) fn was_tried(&self, step: &Step) -> bool {
+        self.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0)
+    }
+
+    /// Records the intent of an attempt. Returns what is to be sent. The inner error:
     /// why nothing can be run. `before`: the output and the answer of the check before the change.
     pub(super) fn record_intent(
         &mut self,
@@ -236,7 +251,7 @@ impl Engine<'_> {
         change: &Change,
         node: &str,
         before: Option<(Value, LookAnswer)>,
-    ) -> EngineResult<Result<(Claim, PreparedCommand), AttemptResult>> {
+    ) -> EngineResult<Result<StepStart, AttemptResult>> {
         // An undo must restore the state from before the first attempt.
         let first = self.state.steps.get(&step.instance).and_then(|s| s.state_before().cloned());
         let answer_before = before.as_ref().map(|b| b.1);
@@ -260,14 +275,14 @@ impl Engine<'_> {
         self.record(Event::StepIntent {
             step: id,
             title,
-            node,
+            node: node.clone(),
             attempt,
             claim: claim_,
             before: state_before,
             was: answer_before,
             named: None,
         })?;
-        Ok(Ok((claim, command)))
+        Ok(Ok(StepStart { node, claim, sent: command }))
     }
 
     /// Reads the parts of a command's input that other nodes have. The inner error: why that is not possible. Nothing of it is
@@ -313,6 +328,9 @@ impl Engine<'_> {
         let more = tries.remaining > 0 && !failed.no_retry;
         if ran || more {
             self.record_failure(step, node, failed, tries.used)?;
+        }
+        if let Some(why) = self.give_up_if_gone(step)? {
+            return Ok(NextAction::End(StepEnd::of(Outcome::LeftOut(why))));
         }
         if self.pending().is_some() || self.together.is_stopping() {
             // While attempts remain, the step has not failed. A resume continues with them.

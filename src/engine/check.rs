@@ -3,10 +3,12 @@
 //! Invariant: captures and roles are stored once a run. If a later check gives another value, that
 //! is reported, and the first value stays, because gates were answered with it.
 
+use super::answers::{Freshness, Subject};
 use super::failure::{Failure, FailureAction};
 use super::look::{LookResult, pause};
 use super::{Engine, EngineResult};
-use crate::plan::{Check, Location, LookAnswer, LookPurpose, Step, StepKind, TrueOn};
+use crate::catalog::COPIED;
+use crate::plan::{Check, Location, Look, LookAnswer, LookPurpose, Step, StepKind, TrueOn};
 use crate::records::event::{Event, Outcome};
 use crate::shell::Value;
 use std::fmt;
@@ -40,14 +42,15 @@ impl Engine<'_> {
         self.record(Event::StepStarted { step: step.instance.clone(), title, node: node.clone(), number, of })?;
         let mut within = step.within;
         loop {
-            let (results, refused) = match self.position.early.final_results.remove(&step.instance) {
-                Some(results) => (results, None),
-                None => self.check_until(step, check, within)?,
-            };
+            let (results, refused) =
+                match self.answers.take(&Subject::Early(step.instance.clone()), Freshness::Any, self.clock.now()) {
+                    Some(results) => (results, None),
+                    None => self.check_until(step, check, within)?,
+                };
             let failure = match refused {
                 None => match self.store_answers(step, check, &results)? {
                     Ok(()) => {
-                        self.position.recent_checks.push(step.instance.clone());
+                        self.remember(Subject::Passed(step.instance.clone()));
                         return self.finish_step(
                             step,
                             &node,
@@ -63,6 +66,13 @@ impl Engine<'_> {
             };
             // The wait was interrupted, so the result does not count.
             self.stop_if_interrupted()?;
+            if let Some(why) = self.give_up_if_gone(step)? {
+                return self.finish_step(step, &node, Outcome::LeftOut(why), None, String::new(), since);
+            }
+            // A node that the run can do without has gone during the check.
+            if self.present_looks(step, check).len() < results.len() {
+                continue;
+            }
             let tail = results.iter().map(|(_, s)| s.summary()).collect::<Vec<_>>().join("\n");
             let why = failure.to_string();
             let failed = Failure { tail, ..Failure::from(failure) };
@@ -109,7 +119,8 @@ impl Engine<'_> {
     /// Runs the looks of a check once, on all its nodes in parallel.
     pub(super) fn check_once(&mut self, step: &Step, check: &Check) -> EngineResult<NodeResults> {
         let mut nodes = Vec::new();
-        for (place, _) in &check.looks {
+        let present = self.present_looks(step, check);
+        for (place, _) in &present {
             self.choose_node(place)?;
             nodes.push(match (place, self.resolve_location(place)) {
                 (_, Some(n)) => n,
@@ -117,10 +128,44 @@ impl Engine<'_> {
                 (_, None) => String::new(),
             });
         }
-        let looks = check.looks.iter().map(|(_, look)| look).zip(&nodes);
+        let looks = present.iter().map(|(_, look)| look).zip(&nodes);
         let requests = looks.map(|(look, node)| self.look_request(step, node, look, LookPurpose::Check)).collect();
         let results = self.look_all(requests)?;
         Ok(nodes.into_iter().zip(results).collect())
+    }
+
+    /// The looks of a check without those on silent nodes that the run can do without. For `any` and `majority` such a node
+    /// counts as not true.
+    fn present_looks<'c>(&self, step: &Step, check: &'c Check) -> Vec<&'c (Location, Look)> {
+        let is_absent = |place: &Location| {
+            self.resolve_location(place)
+                .is_some_and(|node| self.unreachable.contains(&node) && self.can_do_without(step, &node))
+        };
+        let counts_all = matches!(check.true_on, TrueOn::Any | TrueOn::Majority)
+            || check.looks.iter().all(|(place, _)| is_absent(place));
+        check.looks.iter().filter(|(place, _)| counts_all || !is_absent(place)).collect()
+    }
+
+    /// Reads the state of a copy's source again, which may have changed since its own step.
+    pub(super) fn refresh_copy_source(&mut self, step: &Step) -> EngineResult {
+        let plan = self.plan;
+        let Some(key) = step.runtime_vars().into_iter().find(|var| var.var == COPIED).map(|var| &var.key) else {
+            return Ok(());
+        };
+        let Some(source) = plan.steps().find(|source| source.capture.iter().any(|(_, captured)| captured == key))
+        else {
+            return Ok(());
+        };
+        let StepKind::Check(check) = &source.what else { return Ok(()) };
+        for (_, result) in self.check_once(source, check)? {
+            let values = super::look::captured_values(source, &result.output, None).unwrap_or_default();
+            for (key, value) in values.into_iter().filter(|_| result.answer == LookAnswer::Yes) {
+                if self.state.values.get(&key) != Some(&value) {
+                    self.record(Event::Captured { key, value, named: None })?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Stores the captures and the role of a check that is true.

@@ -7,7 +7,7 @@
 //! that a resumed run can use it.
 //! Invariant: no proof depends on an answer. Proofs are made at their places, whenever the gate was asked.
 
-use super::check::NodeResults;
+use super::answers::Subject;
 use super::look::{LookRequest, LookResult, captured_values};
 use super::{Engine, EngineResult};
 use crate::catalog::COPIED;
@@ -38,8 +38,6 @@ pub(super) struct EarlyQuestions {
     answered: BTreeSet<String>,
     /// Checks of later stages that were true before the first change.
     checks: BTreeSet<String>,
-    /// The results of those that are not made again (`early = "only"`), until their turn.
-    pub final_results: BTreeMap<String, NodeResults>,
     /// The values that these checks printed. The run captures them at their turn, when they may differ.
     pub values: BTreeMap<String, Value>,
     /// The results behind the gate of the current stage.
@@ -329,11 +327,11 @@ impl Engine<'_> {
 
     /// Remembers a check that was true before the first change, with the values that it printed.
     pub(super) fn remember_early_check(&mut self, step: &Step, check: &Check, results: &[(String, LookResult)]) {
+        if step.only_early {
+            self.answers.put(Subject::Early(step.instance.clone()), results.to_vec(), self.clock.now());
+        }
         let early = &mut self.position.early;
         early.checks.insert(step.instance.clone());
-        if step.only_early {
-            early.final_results.insert(step.instance.clone(), results.to_vec());
-        }
         let several = check.looks.len() > 1 && check.role.is_none();
         for (node, result) in results.iter().filter(|(_, result)| result.answer == LookAnswer::Yes) {
             let values = captured_values(step, &result.output, several.then_some(node.as_str()));

@@ -7,7 +7,7 @@
 //! Invariant: finished steps are not repeated.
 
 use super::{Engine, EngineResult, Halt};
-use crate::plan::{Gate, LookAnswer, LookPurpose, Stage, Step, StepKind};
+use crate::plan::{Gate, LookAnswer, LookPurpose, Proof, Stage, Step, StepKind};
 use crate::question::{Answer, Choice, Question};
 use crate::records::active_node;
 use crate::records::event::{Event, Outcome, PeerStatus};
@@ -16,9 +16,29 @@ use crate::records::system_record::{settings, tested};
 impl Engine<'_> {
     /// Finds out which nodes are active, and refuses a failover that does not fit.
     pub(super) fn check_roles(&mut self) -> EngineResult {
+        self.find_roles(false)
+    }
+
+    /// Another run may have moved the service until this one had its locks.
+    pub(super) fn recheck_roles(&mut self) -> EngineResult {
+        let plan = self.plan;
+        if plan.failover.is_some() {
+            return self.find_roles(true);
+        }
+        let is_checked =
+            |proof: &&Proof| plan.activates && self.peers.status.get(&proof.node) == Some(&PeerStatus::LookedAt);
+        let peers: Vec<&Proof> = plan.proof.iter().filter(is_checked).collect();
+        let is_unchanged = self.run_proofs(&peers)?.iter().all(|status| *status == PeerStatus::LookedAt);
+        if is_unchanged { Ok(()) } else { self.prove_peers(false).map(drop) }
+    }
+
+    /// `again`: only a refusal is reported.
+    fn find_roles(&mut self, again: bool) -> EngineResult {
         let plan = self.plan;
         let (Some(from), Some(to)) = (plan.source(), plan.target.as_deref()) else { return Ok(()) };
-        let proofs = plan.role_proofs();
+        let mut proofs = plan.role_proofs();
+        // A node that was silent a moment ago is not waited for again.
+        proofs.retain(|proof| !again || self.greeted.contains_key(&proof.node));
         if proofs.is_empty() {
             return Ok(());
         }
@@ -40,7 +60,7 @@ impl Engine<'_> {
         self.peers.active_before = peers.iter().any(active).then(|| from.to_string());
         for (node, proven) in peers {
             // The source is expected to be active, so that is not reported.
-            if node != from || verdict.is_err() {
+            if node != from && !again || verdict.is_err() {
                 self.record(Event::ProofTaken { node: node.clone(), proven: proven.clone(), again: false })?;
                 self.peers.status.insert(node, proven);
             }
@@ -70,7 +90,7 @@ impl Engine<'_> {
         }
         self.peers.target_started = true;
         self.look_ahead_on_target();
-        self.prove_peers(false)
+        self.prove_peers(false).map(drop)
     }
 
     /// Reports what the fence devices say before the power of the lost node is cut. *Off* may mean
@@ -133,7 +153,9 @@ impl Engine<'_> {
 
     /// Whether the run can continue without this node, as an unplanned failover.
     pub(super) fn can_switch_to_unplanned(&self, node: &str) -> bool {
-        self.plan.is_source(node) && self.plan.failover.as_ref().is_some_and(|f| f.instead.is_some())
+        !self.is_rollback
+            && self.plan.is_source(node)
+            && self.plan.failover.as_ref().is_some_and(|f| f.instead.is_some())
     }
 
     /// Checks that the source still answers before the gate over its steps is asked.
@@ -203,7 +225,6 @@ impl Engine<'_> {
         self.client.reconnect(from);
         self.locks.owned.retain(|n| n != from);
         self.greeted.remove(from);
-        self.locks.keep = false;
         for step in plan.steps() {
             if self.resolve_location(&step.place).as_deref() != Some(from) {
                 continue;
@@ -214,10 +235,11 @@ impl Engine<'_> {
                 self.skip_step(step, Outcome::Skipped(why))?;
             }
         }
-        self.plan = instead;
+        (self.plan, self.abandoned) = (instead, Some(plan));
         self.position.last_changed_step = super::progress::last_changed_step(instead, &self.state);
         (self.position.stage, self.position.gate) = (0, super::gate::GateState::NotAsked);
-        self.position.recent_checks.clear();
+        // They were given for another plan.
+        self.answers = super::answers::Answers::default();
         self.position.early = super::early_gates::EarlyQuestions::default();
         self.client.preconnect(&instead.required_nodes(true));
         for secret in &instead.secrets {

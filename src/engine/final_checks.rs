@@ -1,13 +1,16 @@
-//! The final checks: is everything that the run changed still as it should be?
+//! The final checks: is everything that the run changed, or found done, still as it should be?
 //!
-//! Invariant: before the verdict, the checks of all finished changes are repeated in parallel.
+//! Invariant: before the verdict, the checks of all finished changes are repeated in parallel. So are those of changes and
+//! stages that were skipped as unnecessary.
 //! Invariant: a change that a later step reversed is not checked.
 //! Invariant: a change without a check is never reported as verified.
 //!
 //! A service can die seconds after its step was verified.
 
+use super::lasting::reversed_steps;
+use super::look::{LookRequest, LookResult, undecided_reason};
 use super::{Engine, EngineResult, Halt};
-use crate::plan::{Look, LookAnswer, LookPurpose, OnFailure, Step, StepKind};
+use crate::plan::{Look, LookAnswer, LookPurpose, OnFailure, Stage, Step, StepKind};
 use crate::records::event::{Event, Outcome};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,19 +20,27 @@ const AT_MOST: Duration = Duration::from_secs(10);
 
 /// The looks that must be true for a step with this outcome.
 pub(super) fn expected<'p>(step: &'p Step, outcome: Option<&Outcome>) -> Vec<(&'p Look, LookPurpose)> {
-    let (done, verify): (_, Vec<&Look>) = match &step.what {
-        StepKind::Change(c) => (&c.done, c.verify.iter().collect()),
-        StepKind::Manual(m) => (&m.done, m.verify.iter().collect()),
+    let verify: Vec<&Look> = match &step.what {
+        StepKind::Change(c) => c.verify.iter().collect(),
+        StepKind::Manual(m) => m.verify.iter().collect(),
         StepKind::Check(_) => return Vec::new(),
     };
+    let done = |purpose: LookPurpose| step.done().into_iter().map(move |look| (look, purpose));
     match outcome {
         Some(Outcome::Done) => {
-            let done = done.iter().map(|l| (l, LookPurpose::After));
-            done.chain(verify.into_iter().map(|l| (l, LookPurpose::Verify))).collect()
+            done(LookPurpose::After).chain(verify.into_iter().map(|l| (l, LookPurpose::Verify))).collect()
         }
-        Some(Outcome::Already) => done.iter().map(|l| (l, LookPurpose::Before)).collect(),
+        Some(Outcome::Already) => done(LookPurpose::Before).collect(),
+        Some(Outcome::Skipped(_)) if step.implied_by.is_some() => done(LookPurpose::Before).collect(),
         _ => Vec::new(),
     }
+}
+
+/// A check of a finished step that is not true.
+struct Difference<'a> {
+    step: &'a Step,
+    node: String,
+    result: LookResult,
 }
 
 impl<'a> Engine<'a> {
@@ -40,6 +51,46 @@ impl<'a> Engine<'a> {
             return Ok(());
         }
         let since = self.working_time();
+        let differences = self.find_differences()?;
+        if !differences.is_empty() {
+            // The wait was interrupted, so the results do not count.
+            self.stop_if_interrupted()?;
+        }
+        let (mut failures, mut doubts): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
+        let mut once = BTreeSet::new();
+        for Difference { step, node, result } in differences {
+            // A step with two false checks fails once.
+            if !once.insert(&step.instance) || self.explains(step, &node, &result)? {
+                continue;
+            }
+            let title = self.title(step);
+            if result.answer == LookAnswer::No {
+                let why = format!("it was done, but is no longer so: {}", result.summary());
+                self.finish_step(step, &node, Outcome::Failed(why), result.reply.code, String::new(), since)?;
+                let failure = format!("`{title}` was done on {node}, but is no longer so: {}", result.summary());
+                failures.extend((step.on_failure != OnFailure::Continue).then_some(failure));
+                continue;
+            }
+            let text = format!("cannot tell whether `{title}` is still so on {node}: {}", undecided_reason(&result));
+            match step.on_failure {
+                OnFailure::Continue => {
+                    self.position.unverified.insert(step.instance.clone());
+                    self.record(Event::Noted { text })?
+                }
+                _ => doubts.push(text),
+            }
+        }
+        failures.extend(self.recheck_skipped_stages()?.into_iter().map(|(_, text)| text));
+        let why = [&doubts[..], &failures[..]].concat().join("; ");
+        match (doubts.is_empty(), failures.is_empty()) {
+            (true, true) => Ok(()),
+            (true, false) => Err(Halt::Failed(why)),
+            (false, _) => Err(Halt::Unknown(why)),
+        }
+    }
+
+    /// Takes the looks of all lasting changes until they are true or their time is over.
+    fn find_differences(&mut self) -> EngineResult<Vec<Difference<'a>>> {
         let mut remaining = Vec::new();
         for step in self.lasting_changes() {
             let Some(node) = self.resolve_location(&step.place) else { continue };
@@ -47,7 +98,7 @@ impl<'a> Engine<'a> {
             remaining.extend(looks.into_iter().map(|(look, purpose)| (step, node.clone(), look, purpose)));
         }
         let started_at = self.clock.now();
-        let (mut failed, mut undecided) = (Vec::new(), Vec::new());
+        let mut differences = Vec::new();
         while !remaining.is_empty() {
             let asked_at = self.clock.now();
             let requests =
@@ -60,14 +111,18 @@ impl<'a> Engine<'a> {
             for ((step, node, look, purpose), result) in remaining.into_iter().zip(results) {
                 let within =
                     if result.answer == LookAnswer::Unsettled { step.within } else { step.within.min(AT_MOST) };
-                match result.next_retry(step, within, spent, took).filter(|_| self.pending().is_none()) {
+                let history = self.history();
+                let is_worth_waiting = || !history.is_handed_over(step) && history.probable_ender(step).is_none();
+                match result
+                    .next_retry(step, within, spent, took)
+                    .filter(|_| self.pending().is_none() && is_worth_waiting())
+                {
                     Some(more) => {
                         wait = wait.min(more);
                         again.push((step, node, look, purpose));
                     }
                     None if result.answer == LookAnswer::Yes => {}
-                    None if result.answer == LookAnswer::No => failed.push((step, node, result)),
-                    None => undecided.push((step, node, result)),
+                    None => differences.push(Difference { step, node, result }),
                 }
             }
             remaining = again;
@@ -75,58 +130,116 @@ impl<'a> Engine<'a> {
                 self.clock.sleep(wait);
             }
         }
-        if !(failed.is_empty() && undecided.is_empty()) {
-            // The wait was interrupted, so the results do not count.
-            self.stop_if_interrupted()?;
+        Ok(differences)
+    }
+
+    /// Whether a check of a finished step is not true for a reason that does not stop the run. Records that reason.
+    pub(super) fn explains(&mut self, step: &Step, node: &str, result: &LookResult) -> EngineResult<bool> {
+        let (title, summary) = (self.title(step), result.summary());
+        let left_out = |engine: &mut Self, why: String| {
+            engine
+                .finish_step(step, node, Outcome::LeftOut(why), None, String::new(), engine.working_time())
+                .map(|()| true)
+        };
+        if result.answer == LookAnswer::CouldNotLook && self.is_gone_and_not_needed(step, node)? {
+            if !self.plan.is_source(node) {
+                return left_out(self, format!("it was done, but {node} cannot be reached to check it again"));
+            }
+            // The source is proven inactive or attested, so what it still has does not matter now.
+            let text = format!("cannot tell whether `{title}` is still so on {node}: {summary}");
+            return self.record(Event::Noted { text }).map(|()| true);
         }
-        let (mut failures, mut doubts): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
-        // A step with two false checks fails once.
-        let mut once = BTreeSet::new();
-        failed.retain(|(step, ..)| once.insert(&step.instance));
-        for (step, node, result) in failed {
-            let why = format!("it was done, but is no longer so: {}", result.summary());
-            self.finish_step(step, &node, Outcome::Failed(why), result.reply.code, String::new(), since)?;
-            if step.on_failure != OnFailure::Continue {
-                failures.push(format!(
-                    "`{}` was done on {node}, but is no longer so: {}",
-                    self.title(step),
-                    result.summary()
+        if let (Some(Outcome::Skipped(_)), Some(when)) = (self.state.outcome(&step.instance), &step.when)
+            && self.look(step, node, when, LookPurpose::When)?.answer == LookAnswer::No
+        {
+            return Ok(true);
+        }
+        let history = self.history();
+        let target = self.plan.target.clone().unwrap_or_default();
+        let text = if history.is_handed_over(step) {
+            // Then it is not the service that has changed it.
+            if self.state.was_rebooted_since(&step.instance)
+                || matches!(self.state.outcome(&step.instance), Some(Outcome::Skipped(_)))
+            {
+                return left_out(
+                    self,
+                    format!("it is no longer so, and is not repeated, because {target} has been active"),
+                );
+            }
+            format!("`{title}` is no longer so on {node}. It is not repeated, because {target} has been active since")
+        } else if let Some(later) = history.probable_ender(step) {
+            let later = self.title(later);
+            format!(
+                "`{title}` is no longer so on {node}, probably because of `{later}`. If so, give that step `reverses`"
+            )
+        } else {
+            return Ok(false);
+        };
+        let is_new = self.position.unverified.insert(step.instance.clone());
+        if is_new { self.record(Event::Noted { text }).map(|()| true) } else { Ok(true) }
+    }
+
+    /// A node on which only finished steps are left is needed once: a first run says that it cannot check them.
+    fn is_gone_and_not_needed(&mut self, step: &Step, node: &str) -> EngineResult<bool> {
+        let is_spare = self.unreachable.contains(node) && !self.needs_node(node);
+        let has_given_up =
+            self.plan.is_source(node) && self.peers.status.contains_key(node) && self.peers.target_started;
+        Ok(is_spare || (has_given_up || self.can_do_without(step, node)) && !self.node_answers(node)?)
+    }
+
+    /// The stages that were skipped as already done and are not any more, each with a description.
+    pub(super) fn recheck_skipped_stages(&mut self) -> EngineResult<Vec<(&'a Stage, String)>> {
+        let plan = self.plan;
+        let mut lost = Vec::new();
+        for stage in plan.stages.iter().filter(|stage| self.state.done_stages.contains(&stage.id)).collect::<Vec<_>>() {
+            let Some((look, place, purpose)) = stage.preconditions().last() else { continue };
+            let Some(node) = self.resolve_location(place).filter(|node| !self.unreachable.contains(node)) else {
+                continue;
+            };
+            let (title, deadline) = (stage.title.clone(), Duration::from_secs(30));
+            let request = LookRequest { id: &stage.id, title, deadline, node: node.clone(), look, purpose };
+            let result = self.look_all(vec![request])?.pop().expect("one look was asked for");
+            if result.answer == LookAnswer::No && !self.is_ended_by_later_step(stage, look) {
+                lost.push((
+                    stage,
+                    format!("`{}` was already done on {node}, but is no longer: {}", stage.title, result.summary()),
                 ));
             }
         }
-        for (step, node, result) in undecided {
-            let why = super::look::undecided_reason(&result);
-            let text = format!("cannot tell whether `{}` is still so on {node}: {why}", self.title(step));
-            // The source may be gone after it was proven inactive.
-            let source_gone = self.plan.is_source(&node)
-                && self.peers.status.contains_key(&node)
-                && self.client.greet(&node).is_err();
-            match step.on_failure {
-                _ if source_gone => self.record(Event::Noted { text })?,
-                OnFailure::Continue => self.record(Event::Noted { text })?,
-                _ => doubts.push(text),
-            }
-        }
-        let why = [&doubts[..], &failures[..]].concat().join("; ");
-        match (doubts.is_empty(), failures.is_empty()) {
-            (true, true) => Ok(()),
-            (true, false) => Err(Halt::Failed(why)),
-            (false, _) => Err(Halt::Unknown(why)),
-        }
+        Ok(lost)
     }
 
-    /// Steps whose effect must last to the end of the run. Fencing is left out: the proof covers
-    /// it.
-    fn lasting_changes(&self) -> Vec<&'a Step> {
-        let reversed = super::reversed_steps(self.plan, &self.state);
-        let lasts = |s: &&Step| s.is_change() && !reversed.contains(&s.instance) && self.fenced_node(s).is_none();
+    fn is_ended_by_later_step(&self, stage: &Stage, done: &Look) -> bool {
+        let (history, reversed) = (self.history(), reversed_steps(self.plan, &self.state));
+        let later =
+            self.plan.stages.iter().skip_while(|other| other.id != stage.id).skip(1).flat_map(|stage| &stage.steps);
+        let mut later =
+            later.filter(|step| self.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0));
+        let is_ended = |step: &Step| {
+            reversed.contains(&step.instance) || history.is_handed_over(step) || history.probable_ender(step).is_some()
+        };
+        later.any(|step| step.done().is_some_and(|other| other.is_opposite_of(done)))
+            || stage.steps.iter().filter(|s| s.is_change()).any(is_ended)
+    }
+
+    /// Steps whose effect must last to the end of the run. Fencing is left out: the proof covers it. So is a file that was
+    /// copied for a service that runs now.
+    pub(super) fn lasting_changes(&self) -> Vec<&'a Step> {
+        let reversed = reversed_steps(self.plan, &self.state);
+        let is_used_copy =
+            |s: &Step| matches!(&s.what, StepKind::Change(c) if c.kind.is_copy()) && self.history().is_handed_over(s);
+        let lasts = |s: &&Step| {
+            s.is_change() && !reversed.contains(&s.instance) && self.fenced_node(s).is_none() && !is_used_copy(s)
+        };
         self.plan.steps().filter(lasts).collect()
     }
 
-    /// Titles of changes that no check verifies.
+    /// Titles of changes that no check verifies at the end.
     pub(super) fn unverified(&self) -> Vec<String> {
-        let is_done = |s: &&&Step| self.state.outcome(&s.instance) == Some(&Outcome::Done);
-        let has_no_check = |s: &&&Step| expected(s, Some(&Outcome::Done)).is_empty();
-        self.lasting_changes().iter().filter(is_done).filter(has_no_check).map(|s| self.title(s)).collect()
+        let has_no_check = |s: &Step| {
+            self.state.outcome(&s.instance) == Some(&Outcome::Done) && expected(s, Some(&Outcome::Done)).is_empty()
+        };
+        let is_unverified = |s: &&&Step| has_no_check(s) || self.position.unverified.contains(&s.instance);
+        self.lasting_changes().iter().filter(is_unverified).map(|s| self.title(s)).collect()
     }
 }

@@ -5,14 +5,12 @@
 //! nothing.
 //! Invariant: if a rollback does not start, the finished run keeps its verdict.
 
+use super::outage::{Activity, ServiceState};
 use super::{Engine, Halt, RunResult};
 use crate::plan::Procedure;
 use crate::problem::Exit;
 use crate::records::event::{Event, Outcome, Verdict};
-use crate::records::next_step::NextStep;
 use crate::records::run_state::StepState;
-use crate::shell::environment;
-use crate::suggestion::SuggestedCommand;
 
 /// Why a run is degraded.
 const DEGRADED: &str = "steps failed or were skipped";
@@ -20,17 +18,22 @@ const DEGRADED: &str = "steps failed or were skipped";
 impl Engine<'_> {
     pub(super) fn finish_run(mut self, halt: Option<Halt>) -> RunResult {
         self.undo_temporary_changes(halt.as_ref());
+        let is_foreign = matches!(halt, Some(Halt::Taken(_) | Halt::Locked(_)));
         let earlier_verdict = self.state.finished.map(|(verdict, _)| verdict);
         let already_finished = matches!(earlier_verdict, Some(Verdict::Completed | Verdict::Degraded));
+        let reports_service = self.can_cause_outage() && !already_finished && (halt.is_some() || self.state.undoing);
+        let service = if reports_service { self.service_state() } else { ServiceState::default() };
+        let halt = halt.or_else(|| self.source_not_restored(&service));
         let changed = self.state.has_changed_anything() && !already_finished;
         let steps = || self.state.steps.values();
         let degraded = steps().any(|s| matches!(s.outcome, Some(Outcome::Failed(_) | Outcome::LeftOut(_))));
         let unknown = steps().any(|s| matches!(s.outcome, Some(Outcome::Unknown(_))) && s.is_still_changed());
         let has_failed = |s: &StepState| matches!(s.undone, Some(Outcome::UndoFailed(_) | Outcome::Unknown(_)));
-        let is_temporary = |instance: &String| self.plan.steps().any(|s| s.temporary && s.instance == *instance);
+        let temporary = self.temporary_changes();
+        let is_temporary = |instance: &String| temporary.iter().any(|s| s.instance == *instance);
         let undo_failed =
             self.state.steps.iter().any(|(i, s)| has_failed(s) && (self.state.undoing || !is_temporary(i)));
-        let degraded = degraded || self.state.steps.iter().any(|(i, s)| has_failed(s) && is_temporary(i));
+        let degraded = degraded || !temporary.is_empty();
         let unverified = self.unverified();
         let unverified_text = || match unverified.as_slice() {
             [] => None,
@@ -72,16 +75,19 @@ impl Engine<'_> {
         if undo_failed {
             (verdict, exit) = (Verdict::Stuck, exit.most_severe(Exit::Stuck));
         }
-        if !already_finished {
-            self.update_system_record(verdict);
+        if !already_finished && !is_foreign {
+            self.update_system_record(verdict, &service);
         }
         self.client.stop_watching();
-        let outage = if already_finished { None } else { self.outage(verdict) };
+        let advice = if reports_service { self.service_advice(&service, verdict) } else { Vec::new() };
         self.unlock_all();
         let skipped = steps_skipped(&self);
-        let nodes =
-            self.node_summaries(earlier_verdict.filter(|_| already_finished).unwrap_or(verdict), unverified.is_empty());
-        let next = outage.into_iter().chain(self.next_steps(verdict, exit)).collect();
+        let nodes = self.node_summaries(
+            earlier_verdict.filter(|_| already_finished).unwrap_or(verdict),
+            unverified.is_empty(),
+            &service,
+        );
+        let next = advice.into_iter().chain(self.next_steps(verdict, exit, &service)).collect();
         let (code, why_) = (exit.code(), why.clone());
         // The sink adds the times: it knows those of earlier invocations, too.
         let event = Event::RunFinished { verdict, exit: code, why: why_, nodes, skipped, next, service: None };
@@ -94,8 +100,30 @@ impl Engine<'_> {
         RunResult { verdict, exit, why }
     }
 
+    /// The planned source of a failover whose rollback has begun.
+    fn restored_source(&self) -> Option<&str> {
+        self.plan.source().filter(|source| self.plan.is_source(source) && self.state.undoing && self.can_cause_outage())
+    }
+
+    /// Why a rollback that has undone everything has not made the source active again.
+    fn source_not_restored(&self, service: &ServiceState) -> Option<Halt> {
+        let source = self.restored_source()?;
+        let state = match service.of(source) {
+            Activity::Active | Activity::PerhapsPartly if service.is_split_brain() => "is not the only active node",
+            Activity::Active | Activity::PerhapsPartly => return None,
+            Activity::Partly => "is active only in part",
+            Activity::Inactive => "is not active",
+            Activity::Unknown => {
+                return Some(Halt::Unknown(format!(
+                    "everything was undone, but it is not known whether {source} is active"
+                )));
+            }
+        };
+        Some(Halt::Failed(format!("everything was undone, but {source} {state}")))
+    }
+
     /// Describes the state of each node.
-    fn node_summaries(&self, verdict: Verdict, verified: bool) -> Vec<(String, String)> {
+    fn node_summaries(&self, verdict: Verdict, verified: bool, service: &ServiceState) -> Vec<(String, String)> {
         let plan = self.plan;
         let active = || if verified { "active; every step is done and verified" } else { "active" }.to_string();
         let mut out = Vec::new();
@@ -114,7 +142,11 @@ impl Engine<'_> {
                 {
                     self.describe_proof(&n.name).expect("its proof was found just now").replace("; not changed", "")
                 }
-                (Procedure::Failover, Verdict::RolledBack, false) if plan.is_source(&n.name) && plan.exclusive => {
+                (Procedure::Failover, _, false)
+                    if self.restored_source() == Some(&n.name)
+                        && service.of(&n.name) == Activity::Active
+                        && !steps.iter().any(|s| s.is_still_changed()) =>
+                {
                     match steps.iter().any(|s| s.undone.is_some()) {
                         true => format!("active again; {}", self.describe_rollback(&n.name)),
                         false => "active again; everything was undone".to_string(),
@@ -161,82 +193,6 @@ impl Engine<'_> {
         let groups = [("changed", changed), ("tried, and failed", failed), ("outcome not known", unknown)];
         let groups = groups.into_iter().filter(|(_, titles)| !titles.is_empty());
         groups.map(|(what, titles)| format!("{what}: {}", titles.join(", "))).collect::<Vec<_>>().join("; ")
-    }
-
-    /// The commands that the operator can use next.
-    fn next_steps(&self, verdict: Verdict, exit: Exit) -> Vec<NextStep> {
-        let mut out: Vec<NextStep> = Vec::new();
-        let run = &self.state.run;
-        let mut suggest = |purpose: &str, command: SuggestedCommand| out.push(NextStep::command(purpose, command));
-        let about_run = |subcommand: &str| SuggestedCommand::for_run(subcommand, run);
-        let can_undo = !self.remaining_undo_commands().is_empty();
-        match verdict {
-            // Another control host has the run now.
-            Verdict::Stopped if exit == Exit::Locked => {
-                suggest("details", about_run("show"));
-                suggest("to have it back", SuggestedCommand::for_site("unlock NODE --reason TEXT"));
-                suggest("and then", SuggestedCommand::for_site(format!("resume {run} --from NODE")));
-            }
-            Verdict::Stopped | Verdict::Failed | Verdict::Unknown | Verdict::Dry if self.state.undoing => {
-                if can_undo {
-                    suggest("continue the rollback", about_run("rollback"));
-                }
-                suggest("details", about_run("show"));
-            }
-            Verdict::Stopped | Verdict::Failed | Verdict::Unknown | Verdict::Dry
-                if self.state.has_changed_anything() =>
-            {
-                // Without an exclusive system, the run cannot be resumed while a node answers that
-                // its plan treats as off. In an exclusive system the proof covers that node.
-                if self.plan.exclusive || !self.plan.off.iter().any(|n| self.greeted.contains_key(n)) {
-                    suggest("continue", about_run("resume"));
-                }
-                if can_undo {
-                    suggest("undo", about_run("rollback"));
-                }
-                suggest("details", about_run("show"));
-            }
-            Verdict::Stuck => out.extend(self.steps_when_stuck()),
-            Verdict::Locked => {
-                let node = self.locks.locked_elsewhere.as_deref().unwrap_or("NODE");
-                suggest("if it was interrupted, continue it", SuggestedCommand::for_site("resume"));
-                let unlock = SuggestedCommand::for_site(format!("unlock {node} --reason TEXT"));
-                suggest("if it is gone for good", unlock);
-            }
-            Verdict::Completed | Verdict::Degraded => {
-                let debts = self.system_record().map(|r| r.debts).unwrap_or_default();
-                out.extend(debts.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
-                if !debts.is_empty() {
-                    out.push(NextStep::command("settle it", SuggestedCommand::for_site("settle")));
-                }
-            }
-            _ => {}
-        }
-        out.splice(0..0, self.hints.iter().cloned());
-        for (node, why) in &self.state.unrecorded {
-            out.push(NextStep::Note(format!("{node} kept no record of its steps: {why}")));
-        }
-        out
-    }
-
-    /// The undo commands that are left to the operator, with what they need.
-    fn steps_when_stuck(&self) -> Vec<NextStep> {
-        let mut out = vec![NextStep::Note("an undo failed; these commands are left:".into())];
-        let commands = self.remaining_undo_commands();
-        let library = crate::catalog::Library::read();
-        let calls_function = commands.iter().any(|step| match step {
-            NextStep::Command { command, .. } => !library.of(&command.as_str().into()).is_empty(),
-            NextStep::Note(_) | NextStep::Outage { .. } => false,
-        });
-        let env = String::from_utf8_lossy(&environment(&self.plan.env)).trim_end().replace('\n', "; ");
-        out.extend((!env.is_empty()).then(|| NextStep::command("first, in each shell", env)));
-        out.extend(commands);
-        if calls_function {
-            let target = self.plan.target.as_ref().map(|t| format!(" --on {t}")).unwrap_or_default();
-            let plan = SuggestedCommand::for_site(format!("plan -v {}{target}", self.plan.procedure));
-            out.push(NextStep::command("their functions are at the end of", plan));
-        }
-        out
     }
 }
 

@@ -7,16 +7,14 @@
 //!
 //! A failover asks the gates of later stages, too, before its first change: see [`super::early_gates`].
 
+use super::answers::{Freshness, MAX_ANSWER_AGE, Subject};
 use super::early_gates::{GateResults, gate_question};
 use super::{Engine, EngineResult, Halt};
-use crate::plan::{Gate, Stage, Step};
+use crate::plan::{Gate, LookAnswer, LookPurpose, Stage, Step};
 use crate::question::{Answer, AnswerRecord};
 use crate::records::event::{AnsweredBy, Event, Outcome};
 use crate::shell::Value;
 use std::time::Duration;
-
-/// If the answer took longer than this, the checks are repeated.
-pub(super) const MAX_ANSWER_AGE: Duration = Duration::from_secs(30);
 
 /// The state of a stage's gate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +72,11 @@ impl Engine<'_> {
             return Ok(false);
         }
         self.check_source_alive()?;
+        let is_first_lock = self.locks.requested.is_empty();
         self.lock_all()?;
+        if is_first_lock {
+            self.recheck_roles()?;
+        }
         self.prepare_groups();
         let later = self.find_later_gates()?;
         let mut took = self.pass_gate()?;
@@ -143,7 +145,10 @@ impl Engine<'_> {
         }
         self.stop_if_refused(true)?;
         let number = self.position.step_number;
-        for instance in std::mem::take(&mut self.position.recent_checks) {
+        let recent = self.answers.fresh(Freshness::Unchanged, self.clock.now());
+        let passed = recent
+            .filter_map(|answer| if let Subject::Passed(step) = &answer.subject { Some(step.clone()) } else { None });
+        for instance in passed.collect::<Vec<_>>() {
             let Some(at) = plan.steps().position(|s| s.instance == instance) else { continue };
             let step = plan.steps().nth(at).expect("its position was found just now");
             if matches!(self.state.outcome(&instance), Some(Outcome::Passed)) {
@@ -161,8 +166,6 @@ impl Engine<'_> {
     /// Whether the state that a change creates exists already, or the change is not to be made. `None`
     /// if that is not known before its turn.
     fn is_already_done(&mut self, step: &Step) -> EngineResult<Option<bool>> {
-        use crate::plan::LookPurpose;
-        use crate::plan::{LookAnswer, StepKind};
         if self.skip_if_unreachable(step).is_some() {
             return Ok(Some(true));
         }
@@ -193,12 +196,7 @@ impl Engine<'_> {
                 _ => return Ok(None),
             }
         }
-        let done = match &step.what {
-            StepKind::Change(c) => c.done.as_ref(),
-            StepKind::Manual(m) => m.done.as_ref(),
-            StepKind::Check(_) => return Ok(Some(true)),
-        };
-        let Some(done) = done else { return Ok(Some(false)) };
+        let Some(done) = step.done() else { return Ok(Some(!step.is_change())) };
         if done.command.wants.iter().any(|w| self.runtime_value(&w.key).is_none()) {
             return Ok(None);
         }

@@ -4,17 +4,14 @@
 //! known, or whose verification failed implies nothing.
 
 use super::Engine;
-use super::gate::MAX_ANSWER_AGE;
+use super::answers::{Freshness, Subject};
 use crate::plan::Step;
 
 impl<'a> Engine<'a> {
     /// The change that has just made this step unnecessary. All its instances must have succeeded.
     pub(super) fn implying_step(&self, step: &Step) -> Option<&'a Step> {
         let id = step.implied_by.as_deref()?;
-        let is_recent = |change: &Step| {
-            let at = self.position.succeeded.get(&change.instance);
-            at.is_some_and(|at| self.clock.now().saturating_sub(*at) < MAX_ANSWER_AGE)
-        };
+        let is_recent = |change: &Step| self.knows(Subject::Succeeded(change.instance.clone()), Freshness::Turn);
         let mut changes = self.plan.steps().filter(|change| change.id == id);
         let first = changes.next()?;
         (is_recent(first) && changes.all(is_recent)).then_some(first)

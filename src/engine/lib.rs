@@ -13,18 +13,23 @@
 //!
 //! The modules, in the order of a run:
 //!
-//! - `nodes` greets and locks the nodes, `waiting` shows which of them do not answer.
-//!   `system_record` reports the debts of earlier runs.
+//! - `nodes` greets and locks the nodes, `locks` knows which locks must stay, `waiting` shows which nodes do not answer, and
+//!   `absent` whether the run can do without them. `system_record` reports the debts of earlier runs.
 //! - `proof` proves the other nodes inactive. `liveness` looks for signs of life, `silence` tells
 //!   whether their absence was long enough.
 //! - `failover` watches the source. `preflight` and `guards` find refusals before the first change.
-//! - `resume` checks finished steps again.
+//! - `resume` checks finished steps again. `lasting` tells which effects must last, and which steps may be repeated.
 //! - `gate` asks before a stage's changes, `early_gates` before the first change of a failover. `check`, `change` and
-//!   `manual` run the steps, with `attempt` and `passthrough`. `together` starts a change on several nodes at the
-//!   same time, `chain` one right after the other. `implied` finds steps that are not needed. `failure` has the failure menu.
-//! - `rollback` undoes changes, `temporary` those that last only for the run. `final_checks` and `finish` end the run.
-//! - `look`, `look_ahead` and `redact` are used by all of them.
+//!   `manual` run the steps, with `attempt` and `passthrough`. `together` groups changes that start at the
+//!   same time, `chain` those that follow each other at once; `launch` starts them all. `implied` finds steps that are not
+//!   needed. `failure` has the failure menu.
+//! - `rollback` undoes changes, `temporary` those that last only for the run.
+//! - `final_checks` and `final_proofs` look at the nodes once more. `finish` ends the run, with `outage` and `advice`.
+//! - `look`, `look_ahead`, `answers` and `redact` are used by all of them.
 
+mod absent;
+mod advice;
+mod answers;
 mod attempt;
 mod chain;
 mod change;
@@ -33,12 +38,16 @@ mod early_gates;
 mod failover;
 mod failure;
 mod final_checks;
+mod final_proofs;
 mod finish;
 mod gate;
 mod guards;
 mod implied;
 pub mod inspect;
+mod lasting;
+mod launch;
 mod liveness;
+mod locks;
 mod look;
 mod look_ahead;
 mod manual;
@@ -64,18 +73,18 @@ mod walk;
 
 pub(crate) use check::{CheckFailure, refusal_text};
 pub(crate) use guards::{GuardContext, refusals};
+pub use lasting::settled_steps;
 pub use look::evidence;
 pub(crate) use look::{LookRequest, LookResult, captured_values};
 pub use nodes::same_machine_error;
 pub(crate) use proof::combine_checks;
-pub use resume::reversed_steps;
 pub use rollback::activates_again as undo_activates;
 pub use rollback::rollback_gate as undo_gate;
 pub(crate) use units::resolved as unit_names;
 pub use waiting::FirstAnswers;
 
 use crate::node_client::{Greeting, NodeClient};
-use crate::plan::{Location, LookAnswer, LookPurpose, Plan, Step};
+use crate::plan::{Location, Plan, Step};
 use crate::problem::Exit;
 use crate::question::{AnswerRecord, Prompter, Question};
 use crate::records::event::{AnsweredBy, Event, Outcome, Verdict};
@@ -84,8 +93,10 @@ use crate::records::run_state::RunState;
 use crate::shell::Value;
 use crate::signal::{Interrupts, StopRequest};
 use crate::suggestion::Hint;
+use answers::{Answers, Freshness, Subject};
 use hawiz_base::{catalog, mask, node_client, plan, problem, question, records, shell, signal, spelling, suggestion};
-use progress::{Locks, Peers, Position, Timing};
+use locks::Locks;
+use progress::{Peers, Position, Timing};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -170,6 +181,10 @@ pub(crate) type EngineResult<T = ()> = Result<T, Halt>;
 
 pub struct Engine<'a> {
     plan: &'a Plan,
+    /// The plan of a failover before it became unplanned. Its changes may have to be undone.
+    abandoned: Option<&'a Plan>,
+    /// This invocation undoes the run.
+    is_rollback: bool,
     client: &'a mut dyn NodeClient,
     prompter: &'a mut dyn Prompter,
     sink: &'a mut dyn EventSink,
@@ -186,6 +201,7 @@ pub struct Engine<'a> {
     unanswered: BTreeMap<String, (Duration, String)>,
     /// Nodes that did not answer when they were last asked for something.
     silent: BTreeSet<String>,
+    answers: Answers,
     locks: Locks,
     peers: Peers,
     time: Timing,
@@ -203,6 +219,7 @@ pub struct Engine<'a> {
 
 /// Everything that an engine works with.
 pub struct EngineParts<'a> {
+    /// The plan with which the run has begun.
     pub plan: &'a Plan,
     /// What earlier invocations have done.
     pub state: RunState,
@@ -220,11 +237,13 @@ impl<'a> Engine<'a> {
     pub fn new(parts: EngineParts<'a>) -> Self {
         let EngineParts { plan, mut state, client, prompter, sink, clock, interrupts, secrets, options } = parts;
         // A run that became an unplanned failover continues with that plan.
-        let plan = plan.in_force(state.unplanned.is_some());
+        let (plan, abandoned) = (plan.in_force(state.unplanned.is_some()), state.unplanned.as_ref().map(|_| plan));
         let secrets = redact::Redactor::new(secrets.clone());
         secrets.restore(&mut state);
         Engine {
             plan,
+            abandoned,
+            is_rollback: false,
             client,
             prompter,
             sink,
@@ -236,7 +255,8 @@ impl<'a> Engine<'a> {
             unreachable: BTreeSet::new(),
             unanswered: BTreeMap::new(),
             silent: BTreeSet::new(),
-            locks: Locks::default(),
+            answers: Answers::default(),
+            locks: Locks::new(&state),
             peers: Peers::default(),
             time: Timing { started_at: clock.now(), asking: Duration::ZERO },
             position: Position::new(plan, &state),
@@ -257,6 +277,20 @@ impl<'a> Engine<'a> {
         &steps[steps.iter().position(|s| s.instance == step.instance).unwrap_or(steps.len())..]
     }
 
+    fn history(&self) -> lasting::History<'a, '_> {
+        lasting::History { plan: self.plan, state: &self.state }
+    }
+
+    /// Whether there is an answer about this subject that is fresh enough.
+    fn knows(&self, subject: Subject, freshness: Freshness) -> bool {
+        self.answers.get(&subject, freshness, self.clock.now()).is_some()
+    }
+
+    /// Stores a fact that has no results, as of now.
+    fn remember(&mut self, subject: Subject) {
+        self.answers.put(subject, Vec::new(), self.clock.now());
+    }
+
     /// The current node of a location, or `None` if a role is not known yet.
     fn resolve_location(&self, place: &Location) -> Option<String> {
         match place {
@@ -274,21 +308,10 @@ impl<'a> Engine<'a> {
             None => self.sink.record(for_journal).map_err(Halt::Journal)?,
         }
         match &event {
-            Event::StepIntent { step, .. } => {
-                self.position.recent_checks.clear();
-                self.position.succeeded.remove(step);
-                self.peers.forget_checks();
-            }
+            Event::StepIntent { .. } | Event::UndoIntent { .. } => self.answers.count_change(),
+            // Its command has succeeded, but not its verification.
             Event::StepFinished { step, outcome, .. } if *outcome != Outcome::Done => {
-                self.position.succeeded.remove(step);
-            }
-            Event::UndoIntent { .. } => self.peers.forget_checks(),
-            Event::Looked(l)
-                if l.purpose == LookPurpose::Proof
-                    && l.answer == LookAnswer::No
-                    && !self.state.has_changed_anything() =>
-            {
-                self.peers.active_signs.insert(outage::check_name(&l.step, &l.node));
+                self.answers.take(&Subject::Succeeded(step.clone()), Freshness::Any, self.clock.now());
             }
             _ => {}
         }
@@ -349,7 +372,7 @@ impl<'a> Engine<'a> {
 
     fn ask(&mut self, question: &Question) -> AnswerRecord {
         let reply = self.prompter.ask(question);
-        self.peers.forget_checks();
+        self.answers.count_question();
         self.unanswered.clear();
         self.time.asking += reply.took;
         reply

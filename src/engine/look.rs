@@ -3,10 +3,11 @@
 //! Invariant: parallel looks are recorded in the order of the requests, so the journal does not
 //! depend on which node was faster.
 
+use super::answers::{Freshness, Subject};
 use super::{Engine, EngineResult, Halt, units};
 use crate::catalog;
 use crate::node_client::{LONGEST, LookCall, LookReply, PreparedCommand};
-use crate::plan::{Location, Look, LookAnswer, LookPurpose, Stage, Step};
+use crate::plan::{Location, Look, LookAnswer, LookPurpose, Plan, Stage, Step};
 use crate::records::event::{Event, LookTaken, Outcome};
 use crate::shell::{BEFORE_VAR, RuntimeVar, ShellCommand, Value};
 use crate::spelling;
@@ -152,8 +153,11 @@ impl Engine<'_> {
                 format!("`${var}` is not known (from {from})")
             }
         };
-        let script =
-            command.script(&self.plan.env, &self.plan.functions, value).map_err(|w| unknown(&w.var, &w.from))?;
+        // The undo of a step of the planned failover may call functions that the unplanned one does not have.
+        let has_all =
+            |plan: &&Plan| command.functions.iter().all(|called| plan.functions.iter().any(|(name, _)| name == called));
+        let plan = self.abandoned.filter(|_| !has_all(&self.plan)).unwrap_or(self.plan);
+        let script = command.script(&plan.env, &plan.functions, value).map_err(|w| unknown(&w.var, &w.from))?;
         let names = units::resolved(&self.state.values, node, command);
         let script = [names, units::extra_variables(command, before, false), script].concat();
         catalog::fence::secrets(command, &self.secrets.by_name).map_err(|(name, why)| format!("`{name}`: {why}"))?;
@@ -176,7 +180,9 @@ impl Engine<'_> {
         look: &Look,
         purpose: LookPurpose,
     ) -> EngineResult<LookResult> {
-        if let Some(result) = self.together.take_answer(step, purpose, self.clock.now()) {
+        let early =
+            self.answers.take(&Subject::BeforeTurn(step.instance.clone(), purpose), Freshness::Turn, self.clock.now());
+        if let Some((_, result)) = early.and_then(|mut results| results.pop()) {
             return Ok(result);
         }
         let request = self.look_request(step, node, look, purpose);
@@ -304,6 +310,9 @@ impl Engine<'_> {
                     return Ok(Some(Outcome::Skipped(why)));
                 }
                 LookAnswer::Unsettled | LookAnswer::CouldNotLook => {
+                    if let Some(why) = self.give_up_if_gone(step)? {
+                        return Ok(Some(Outcome::LeftOut(why)));
+                    }
                     let why = format!(
                         "{} ({node}): cannot tell whether it is to be done: {}",
                         self.title(step),

@@ -5,6 +5,7 @@
 //! prediction costs one superfluous check.
 //! Invariant: no prediction goes beyond the next change of a node, because its checks must be newer.
 
+use super::answers::{Freshness, Subject};
 use super::gate::GateState;
 use super::look::final_codes;
 use super::together::group;
@@ -67,8 +68,9 @@ impl<'a> Engine<'a> {
     /// stages.
     pub(super) fn look_ahead_on_target(&mut self) {
         let plan = self.plan;
-        let Some(target) = plan.target.as_deref().filter(|_| !self.peers.is_target_asked) else { return };
-        self.peers.is_target_asked = true;
+        let is_asked = self.knows(Subject::TargetAsked, Freshness::Proof);
+        let Some(target) = plan.target.as_deref().filter(|_| !is_asked) else { return };
+        self.remember(Subject::TargetAsked);
         let mut looks = self.next_looks(target, plan.stages[self.position.stage].steps.len());
         if let Some(first) = looks.first_mut() {
             first.3 = false;
@@ -144,7 +146,8 @@ impl<'a> Engine<'a> {
             let first: usize = plan.stages[..n].iter().map(|s| s.steps.len()).sum();
             let steps = stage.steps.iter().enumerate().skip(if is_current { from } else { 0 });
             for (i, step) in steps.filter(|(i, step)| !self.is_finished(first + i, step)) {
-                if self.position.early.final_results.contains_key(&step.instance) || self.implying_step(step).is_some()
+                if self.knows(Subject::Early(step.instance.clone()), Freshness::Any)
+                    || self.implying_step(step).is_some()
                 {
                     continue;
                 }

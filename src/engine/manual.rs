@@ -36,9 +36,15 @@ impl Engine<'_> {
             }
         }
         if ask {
+            if let Some(outcome) = self.refuse_repeat(step) {
+                return Ok(StepEnd::of(outcome));
+            }
             if self.lock_and_ask()? {
                 return self.do_manual_step(step, manual, node);
             }
+            let permit = self.permit(&[(step, node)])?;
+            self.use_permit(permit)?;
+            self.share_record()?;
             let earlier = self.state.steps.get(&step.instance);
             let attempt = earlier.map_or(0, |s| s.intents.len() as u32) + 1;
             let first = earlier.and_then(|s| s.state_before().cloned());

@@ -2,12 +2,13 @@
 //!
 //! Invariant: one machine has one name.
 //! Invariant: all runs take the lock that is the first by name before any other.
-//! Invariant: a lock is kept as long as a step of this run may still be running.
 
+use super::inspect::needed_nodes;
+use super::locks::OpenCommand;
 use super::{Engine, EngineResult, Halt};
-use crate::node_client::{Greeting, LockResult, Unreachable, closed, cuts_itself_off};
-use crate::plan::{Location, Procedure, Step, StepKind, TrueOn};
-use crate::records::event::{Event, Verdict};
+use crate::node_client::{ClaimStatus, Greeting, LockResult, Unreachable, closed, cuts_itself_off};
+use crate::plan::{Location, Procedure};
+use crate::records::event::{Event, Outcome, PeerStatus, Verdict};
 use crate::shell::quote_text;
 use crate::suggestion::{Hint, SuggestedCommand};
 use std::collections::BTreeMap;
@@ -29,38 +30,21 @@ impl Engine<'_> {
     /// Greets every node on which a step of this plan may run.
     pub(super) fn greet_all(&mut self) -> EngineResult {
         let plan = self.plan;
-        let mut nodes: Vec<String> = Vec::new();
-        let mut add = |p: &Location| {
-            if let Location::Node(n) = p
-                && !nodes.contains(n)
-            {
-                nodes.push(n.clone());
-            }
-        };
-        // For such a check, a node that does not answer only counts as false.
-        let is_optional = |s: &Step| match &s.what {
-            StepKind::Check(c) => c.looks.len() > 1 && matches!(c.true_on, TrueOn::Any | TrueOn::Majority),
-            _ => s.if_reachable,
-        };
-        let required = plan.steps().filter(|s| !is_optional(s));
-        for step in required.chain(plan.closing.iter().flat_map(|c| &c.steps)) {
-            add(&step.place);
-            if let StepKind::Check(c) = &step.what
-                && c.true_on == TrueOn::All
-            {
-                c.looks.iter().for_each(|(p, _)| add(p));
+        let named = needed_nodes(plan);
+        let places = plan
+            .steps()
+            .filter(|step| step.place != Location::Here)
+            .filter_map(|step| self.resolve_location(&step.place));
+        // In the order of the plan.
+        let (mut needed, mut optional): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
+        for node in places.chain(named.iter().map(|node| node.to_string())).collect::<Vec<_>>() {
+            if !needed.contains(&node) && !optional.contains(&node) {
+                let is_needed = named.contains(node.as_str()) && self.needs_node(&node);
+                if is_needed { needed.push(node) } else { optional.push(node) }
             }
         }
-        self.greet_required(&nodes)?;
-        let optional = plan.steps().filter(|s| is_optional(s)).filter_map(|s| self.resolve_location(&s.place));
-        let optional: Vec<String> = optional.collect();
+        self.greet_required(&needed)?;
         self.greet_nodes(&optional).map(drop)
-    }
-
-    /// Why a change for reachable nodes is left out: its node does not answer.
-    pub(super) fn skip_if_unreachable(&self, step: &Step) -> Option<String> {
-        let node = self.resolve_location(&step.place).filter(|_| step.if_reachable)?;
-        self.unreachable.contains(&node).then(|| format!("{node} cannot be reached"))
     }
 
     /// Nodes attested as off are left out unless they answer. A sign of life overrides an
@@ -224,8 +208,8 @@ impl Engine<'_> {
     /// nodes that can be reached, so that two activations on two nodes exclude each other.
     pub(super) fn lock_all(&mut self) -> EngineResult {
         let plan = self.plan;
-        let changes = plan.steps().filter(|s| s.is_change() && self.skip_if_unreachable(s).is_none());
-        let nodes = changes.filter_map(|s| self.resolve_location(&s.place)).collect();
+        let changed = plan.steps().filter(|s| s.is_change()).filter_map(|s| self.resolve_location(&s.place));
+        let nodes = changed.filter(|node| !self.unreachable.contains(node) || self.needs_node(node)).collect();
         self.lock_nodes(nodes)
     }
 
@@ -249,10 +233,11 @@ impl Engine<'_> {
         nodes.dedup();
         nodes.retain(|n| !self.locks.requested.contains(n));
         let greetings = self.greet_nodes(&nodes)?;
-        let unreachable = nodes.iter().zip(greetings).find_map(|(n, greeting)| Some((n, greeting.err()?)));
-        if let Some((node, why)) = unreachable {
+        let mut unreachable = nodes.iter().zip(greetings).filter_map(|(n, greeting)| Some((n, greeting.err()?)));
+        if let Some((node, why)) = unreachable.find(|(node, _)| self.needs_node(node)) {
             return Err(Halt::NotReady(format!("cannot reach {node}: {why}")));
         }
+        nodes.retain(|node| self.greeted.contains_key(node));
         self.choose_replicas(&nodes);
         // The first lock decides which of two competing runs gets all its nodes. So the others can be
         // requested in parallel. There is no waiting: a run that meets a foreign lock releases its own.
@@ -378,7 +363,13 @@ impl Engine<'_> {
                 // The reply was lost, but the lock may exist. It is released later, if the node can
                 // be asked.
                 self.locks.owned.push(node.to_string());
-                Err(Halt::NotReady(format!("cannot reach {node}: {}", u.why())))
+                // A node of an exclusive system without this run's lock could be activated by another run.
+                if self.needs_node(node) || self.plan.proof.iter().any(|proof| proof.node == node) {
+                    return Err(Halt::NotReady(format!("cannot reach {node}: {}", u.why())));
+                }
+                self.locks.requested.insert(node.to_string());
+                self.unreachable.insert(node.to_string());
+                self.record(Event::NodeUnreachable { node: node.into(), why: u.why() })
             }
         }
     }
@@ -398,11 +389,25 @@ impl Engine<'_> {
         others.iter().try_for_each(|n| self.ensure_locked(n))
     }
 
+    /// Releases the locks that no command needs any more.
     pub(super) fn unlock_all(&mut self) {
-        if !self.locks.keep {
-            // If a lock cannot be released, the next run finds it and says how to remove it.
-            let _ = self.client.unlock_all(&self.locks.owned, &self.state.run);
+        let inherited = self.locks.open_commands().iter().filter(|command| command.is_inherited).cloned();
+        for OpenCommand { node, claim, .. } in inherited.collect::<Vec<_>>() {
+            let can_ask = self.locks.owned.contains(&node) && !self.stop_now_requested();
+            if can_ask && self.client.claim_status(&node, &claim).is_ok_and(|status| status != ClaimStatus::Running) {
+                self.locks.remove_ended(&claim);
+            }
         }
+        let is_given_up = |OpenCommand { node, claim, .. }: &OpenCommand| {
+            let step = self.state.steps.get(claim.step.trim_end_matches("#undo"));
+            let is_left_out = step.is_some_and(|s| matches!(s.outcome, Some(Outcome::LeftOut(_))));
+            let is_off = matches!(self.peers.status.get(node), Some(PeerStatus::Attested | PeerStatus::Fenced(_)));
+            self.plan.lost_node() == Some(node)
+                || is_off
+                || self.unreachable.contains(node) && (is_left_out || self.is_attested(node))
+        };
+        // If a lock cannot be released, the next run finds it and says how to remove it.
+        let _ = self.client.unlock_all(&self.locks.releasable(is_given_up), &self.state.run);
     }
 
     /// After the last record, so that the replicas on the nodes include it.

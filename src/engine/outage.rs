@@ -1,164 +1,170 @@
-//! Outage report: has a run that ended early left the system without an active node?
+//! The state of the service at the end of a run that is not finished: is a node active, none, or more than one?
 //!
 //! Invariant: the report is based on what the nodes answer now, not on what the run intended. If
 //! that is not known, the report says so.
 //!
 //! "Stopped; some changes are still in place" does not tell the operator that the service is down.
 
+use super::proof::Power;
 use super::{Engine, EngineResult, LookRequest};
-use crate::plan::{DOWN, LookAnswer, LookPurpose, MAYBE_DOWN, Proof, Step, StepKind};
-use crate::records::event::{Event, PeerStatus, Verdict};
-use crate::records::next_step::NextStep;
-use crate::suggestion::SuggestedCommand;
+use crate::plan::{DOWN, Look, LookAnswer, LookPurpose, Proof, Step, StepKind};
+use crate::records::event::{Event, PeerStatus};
+use crate::records::run_state::check_name;
 use std::time::Duration;
 
 /// The longest wait for a node before the final report.
 const AT_MOST: Duration = Duration::from_secs(10);
 
-/// The state of a node, by its own checks.
+/// The state of a node, by its checks of `inactive`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum NodeState {
+pub(super) enum Activity {
     /// It has everything that the active node has.
     Active,
     /// It has a part of it. Half a system serves no client.
-    PartlyActive,
+    Partly,
+    /// It has a part, and it is not known whether the active node has more.
+    PerhapsPartly,
     Inactive,
     Unknown,
 }
 
-/// Whether the system is without an active node.
-enum Outage {
-    /// Yes, with a description.
-    Yes(String),
-    No,
-    Unknown,
+/// The state of each node of the system. Empty if the nodes were not asked.
+#[derive(Default)]
+pub(super) struct ServiceState(Vec<(String, Activity)>);
+
+impl ServiceState {
+    pub(super) fn of(&self, node: &str) -> Activity {
+        self.0.iter().find(|(name, _)| name == node).map_or(Activity::Unknown, |(_, activity)| *activity)
+    }
+    fn nodes(&self, wanted: &[Activity]) -> Vec<&str> {
+        self.0.iter().filter(|(_, activity)| wanted.contains(activity)).map(|(node, _)| node.as_str()).collect()
+    }
+    /// The nodes that have the service or a part of it.
+    pub(super) fn holders(&self) -> Vec<&str> {
+        self.nodes(&[Activity::Active, Activity::Partly, Activity::PerhapsPartly])
+    }
+    pub(super) fn is_split_brain(&self) -> bool {
+        self.holders().len() > 1
+    }
+    /// The node that alone has the whole service.
+    pub(super) fn active_node(&self) -> Option<&str> {
+        self.nodes(&[Activity::Active]).pop().filter(|_| !self.is_split_brain())
+    }
+    pub(super) fn is_served(&self) -> bool {
+        !self.nodes(&[Activity::Active]).is_empty()
+    }
+    /// Describes an outage that is certain.
+    pub(super) fn outage(&self) -> Option<String> {
+        let is_certain = !self.0.is_empty()
+            && self.nodes(&[Activity::Active, Activity::PerhapsPartly, Activity::Unknown]).is_empty();
+        let partly = self.nodes(&[Activity::Partly]).join(" and ");
+        is_certain.then(|| if partly.is_empty() { DOWN.into() } else { format!("{DOWN} ({partly} only in part)") })
+    }
 }
 
 impl Engine<'_> {
-    /// Reports that no node is active, with the command that restores the service. Returns `None`
-    /// if a node is active, or if the run cannot cause an outage.
-    pub(super) fn outage(&mut self, verdict: Verdict) -> Option<NextStep> {
-        let plan = self.plan;
-        let can_cause_outage = plan.exclusive && plan.procedure.activates();
-        let finished = matches!(verdict, Verdict::Completed | Verdict::Degraded | Verdict::Locked);
-        if !can_cause_outage || finished || !self.state.has_changed_anything() {
-            return None;
-        }
-        let down = match self.find_outage() {
-            Outage::No => return None,
-            Outage::Yes(words) => words,
-            Outage::Unknown => {
-                let state = format!("{MAYBE_DOWN}. To see which node is active");
-                return Some(NextStep::outage(state, &SuggestedCommand::for_site("status")));
-            }
-        };
-        let target = plan.source().filter(|from| plan.is_source(from)).or(plan.target.as_deref()).unwrap_or("NODE");
-        // The rollback of a failover ends with the source active again.
-        let goes_back = plan.failover.is_some() && !matches!(verdict, Verdict::RolledBack | Verdict::Stuck);
-        let how = match self.state.undoing {
-            true if goes_back => "rollback".to_string(),
-            true => format!("activate --on {target}"),
-            false => "resume".to_string(),
-        };
-        Some(NextStep::outage(format!("{down}. To restore service"), &SuggestedCommand::for_site(how)))
+    /// Whether this run may have left the service down, or on two nodes.
+    pub(super) fn can_cause_outage(&self) -> bool {
+        self.plan.exclusive && self.plan.procedure.activates() && self.state.has_changed_anything()
     }
 
     /// Reports an outage before the operator is asked a question in the middle of a failover.
     pub(super) fn report_outage(&mut self) -> EngineResult {
-        let plan = self.plan;
-        let between =
-            plan.exclusive && plan.failover.is_some() && self.state.has_changed_anything() && !self.state.undoing;
-        if between
+        let is_between = self.can_cause_outage() && self.plan.failover.is_some() && !self.state.undoing;
+        if is_between
             && self.prompter.is_interactive()
-            && let Outage::Yes(text) = self.find_outage()
+            && let Some(text) = self.service_state().outage()
         {
             self.record(Event::Noted { text })?;
         }
         Ok(())
     }
 
-    fn find_outage(&mut self) -> Outage {
-        let states = self.node_states();
-        let in_state =
-            |state: NodeState| states.iter().filter(move |(_, s)| *s == state).map(|(node, _)| node.as_str());
-        if in_state(NodeState::Active).next().is_some() {
-            return Outage::No;
-        }
-        if states.is_empty() || in_state(NodeState::Unknown).next().is_some() {
-            return Outage::Unknown;
-        }
-        let partly = in_state(NodeState::PartlyActive).collect::<Vec<_>>().join(" and ");
-        Outage::Yes(if partly.is_empty() { DOWN.into() } else { format!("{DOWN} ({partly} only in part)") })
-    }
-
-    /// The current state of each node of the system. Empty if hawiz must end at once.
-    fn node_states(&mut self) -> Vec<(String, NodeState)> {
+    /// Asks all nodes of the system, unless hawiz must end at once.
+    pub(super) fn service_state(&mut self) -> ServiceState {
         let plan = self.plan;
         if self.stop_now_requested() {
-            return Vec::new();
+            return ServiceState::default();
         }
-        let proofs: Vec<&Proof> = plan.proof.iter().chain(&plan.undone).chain(&plan.closing).collect();
-        let mut states: Vec<(String, NodeState)> = Vec::new();
-        let (mut of, mut requests) = (Vec::new(), Vec::new());
-        for proof in proofs {
-            // Lost and silent nodes are not waited for. They were proven inactive, or their state
-            // is unknown.
-            let reachable = self.greeted.contains_key(&proof.node) && plan.lost_node() != Some(&proof.node);
-            let known = states.iter().position(|(node, _)| *node == proof.node);
-            let n = known.unwrap_or(states.len());
-            if known.is_none() {
-                let proven =
-                    matches!(self.peers.status.get(&proof.node), Some(PeerStatus::Attested | PeerStatus::Fenced(_)));
-                states.push((
-                    proof.node.clone(),
-                    if reachable || proven { NodeState::Inactive } else { NodeState::Unknown },
-                ));
-            }
-            for step in proof.steps.iter().filter(|_| reachable) {
+        let proofs: Vec<&Proof> = plan.proof.iter().chain(&plan.undone).collect();
+        // Lost and silent nodes are not waited for. They were proven inactive, or their state is unknown.
+        let is_asked = |node: &String| plan.lost_node() != Some(node) && !self.unreachable.contains(node);
+        let asked: Vec<String> = proofs.iter().map(|proof| proof.node.clone()).filter(is_asked).collect();
+        let mut looks: Vec<(&String, &Step, &Look, String)> = Vec::new();
+        for proof in proofs.iter().filter(|proof| asked.contains(&proof.node)) {
+            for step in &proof.steps {
                 let StepKind::Check(check) = &step.what else { continue };
-                for (place, look) in &check.looks {
-                    let Some(node) = self.resolve_location(place) else { continue };
-                    let request = self.look_request(step, &node, look, LookPurpose::Proof);
-                    requests.push(LookRequest { deadline: request.deadline.min(AT_MOST), ..request });
-                    of.push(n);
-                }
+                let placed = check.looks.iter().filter_map(|(place, look)| Some((look, self.resolve_location(place)?)));
+                looks.extend(placed.map(|(look, node)| (&proof.node, step, look, node)));
             }
         }
-        let names: Vec<String> = requests.iter().map(|w| check_name(w.id, &w.node)).collect();
-        let Ok(results) = self.look_all(requests) else { return Vec::new() };
-        let mut answers: Vec<Vec<(String, LookAnswer)>> = states.iter().map(|_| Vec::new()).collect();
-        for ((n, name), result) in of.into_iter().zip(names).zip(results) {
-            answers[n].push((name, result.answer));
-        }
-        for ((node, state), answers) in states.iter_mut().zip(answers).filter(|(_, answers)| !answers.is_empty()) {
-            let has_answer = |wanted: LookAnswer| answers.iter().any(|(_, answer)| *answer == wanted);
-            let has = |sign: &String| answers.iter().any(|(known, answer)| known == sign && *answer == LookAnswer::No);
-            // A later invocation has no such results. Then only the unfinished activation shows a
-            // partly active node.
-            let is_activating =
-                self.plan.target.as_deref() == Some(node) && !self.state.undoing && !self.is_activation_finished(node);
-            let whole = match self.peers.active_signs.is_empty() {
-                true => !has_answer(LookAnswer::Yes) || !is_activating,
-                false => self.peers.active_signs.iter().all(has),
+        let requests =
+            looks.iter().map(|(_, step, look, node)| self.look_request(step, node, look, LookPurpose::Proof));
+        let requests =
+            requests.map(|request| LookRequest { deadline: request.deadline.min(AT_MOST), ..request }).collect();
+        let Ok(results) = self.look_all(requests) else { return ServiceState::default() };
+        let mut states: Vec<(String, Activity)> = Vec::new();
+        for Proof { node, .. } in proofs {
+            let own = looks.iter().zip(&results).filter(|((of, ..), _)| *of == node);
+            let answers: Vec<_> = own
+                .map(|((_, step, look, on), result)| (check_name(&step.instance, on), *look, result.answer))
+                .collect();
+            let activity = match asked.contains(node) {
+                true => self.activity(node, &answers),
+                false if self.is_still_off(node) => Activity::Inactive,
+                false => Activity::Unknown,
             };
-            *state = match answers.iter().find(|(_, a)| !matches!(a, LookAnswer::Yes | LookAnswer::No)) {
-                Some(_) => NodeState::Unknown,
-                None if !has_answer(LookAnswer::No) => NodeState::Inactive,
-                None if whole => NodeState::Active,
-                None => NodeState::PartlyActive,
-            };
+            if states.iter().all(|(known, _)| known != node) {
+                states.push((node.clone(), activity));
+            }
         }
-        states
+        ServiceState(states)
+    }
+
+    /// Whether a node was fenced or attested, and nothing says that it is back.
+    fn is_still_off(&mut self, node: &str) -> bool {
+        let plan = self.plan;
+        if !self.has_valid_attestation(node) && !plan.fence_of(node).is_some_and(|fence| self.is_fenced(fence)) {
+            return false;
+        }
+        let power = self.power_now(node);
+        if let Ok(Power::On(sign)) = &power {
+            self.peers.status.insert(node.into(), PeerStatus::Alive(sign.clone()));
+        }
+        matches!(power, Ok(Power::Off))
+    }
+
+    /// Interprets the checks of `inactive` on one node. Some may be true on an active node, too, such as one for what a
+    /// crash leaves behind.
+    fn activity(&self, node: &str, answers: &[(String, &Look, LookAnswer)]) -> Activity {
+        if answers.iter().any(|(.., answer)| !matches!(answer, LookAnswer::Yes | LookAnswer::No)) {
+            return Activity::Unknown;
+        }
+        let lacking: Vec<_> = answers.iter().filter(|(.., answer)| *answer == LookAnswer::Yes).collect();
+        let signs = &self.state.active_signs;
+        let is_step_check =
+            |look: &Look| self.plan.steps().filter_map(Step::done).any(|done| done.is_opposite_of(look));
+        let is_activating =
+            self.plan.target.as_deref() == Some(node) && !self.state.undoing && !self.is_activation_finished(node);
+        if lacking.len() == answers.len() {
+            Activity::Inactive
+        } else if lacking.is_empty() {
+            Activity::Active
+        } else if signs.is_empty() && is_activating
+            || lacking.iter().any(|(name, look, _)| signs.contains(name) || is_step_check(look))
+        {
+            Activity::Partly
+        } else if self.follows_unfinished_run() {
+            // The signs are those of a node that the earlier run had changed in part.
+            Activity::PerhapsPartly
+        } else {
+            Activity::Active
+        }
     }
 
     /// Whether every change of this plan on the target has finished.
-    fn is_activation_finished(&self, node: &str) -> bool {
+    pub(super) fn is_activation_finished(&self, node: &str) -> bool {
         let there = |s: &Step| s.is_change() && self.resolve_location(&s.place).as_deref() == Some(node);
         self.plan.steps().enumerate().filter(|(_, s)| there(s)).all(|(at, s)| self.is_finished(at, s))
     }
-}
-
-/// The name of a check of `inactive`, without its node.
-pub(super) fn check_name(instance: &str, node: &str) -> String {
-    instance.replacen(&format!("@{node}"), "", 1)
 }

@@ -3,10 +3,10 @@
 //! Invariant: if the end of an attempt is unknown, the check decides. Without a check the operator
 //! does. The attempt is never repeated to find out.
 
+use super::answers::Subject;
 use super::attempt::{Attempt, AttemptEnd};
 use super::failure::Failure;
 use super::look::undecided_reason;
-use super::progress::Verified;
 use super::{Engine, EngineResult, Halt};
 use crate::catalog::NO_RETRY;
 use crate::node_client::ClaimStatus;
@@ -118,6 +118,10 @@ impl Engine<'_> {
             AttemptEnd::Unknown(why) => as_result(self.resolve_unknown(step, change, node, why, tail.clone())?, true),
             AttemptEnd::Detached(why) => return Err((None, Halt::Stopped(why))),
             AttemptEnd::NodeUnreachable(why) => {
+                if let Some(gone) = self.give_up_if_gone(step)? {
+                    let outcome = Outcome::LeftOut(format!("{gone}; its command may have run"));
+                    return Ok(Ok(StepEnd { outcome, code: None, tail }));
+                }
                 if self.can_switch_to_unplanned(node) && self.prompter.is_interactive() {
                     self.ask_about_silent_source(node, &why)?;
                     // The node may answer now. Continues as after a resume.
@@ -157,14 +161,17 @@ impl Engine<'_> {
         let after = change.done.iter().map(|l| (l, LookPurpose::After));
         for (look, purpose) in after.chain(change.verify.iter().map(|l| (l, LookPurpose::Verify))) {
             let remaining = within.saturating_sub(self.clock.now().saturating_sub(since));
+            let asked = self.clock.now();
             let result = self.look_until(step, node, look, purpose, remaining)?;
             if result.answer != LookAnswer::Yes && self.stop_now_requested() {
                 let (signal, then) = (self.interrupts.name().to_string(), "stops here; a resume checks the result");
                 self.record(Event::Interrupted { signal, then: then.into() })?;
                 return Err((None, self.interrupted_halt()));
             }
-            if let (LookAnswer::Yes, Some((_, verified))) = (result.answer, &mut self.peers.verified) {
-                verified.push(Verified { node: node.into(), look: look.clone(), result: result.clone() });
+            // A command that still runs may change the answer.
+            if result.answer == LookAnswer::Yes && self.locks.open_commands().is_empty() {
+                let subject = Subject::Verification(node.into(), Box::new(look.clone()));
+                self.answers.put(subject, vec![(node.into(), result.clone())], asked);
             }
             let why = match (result.answer, purpose) {
                 (LookAnswer::Yes, LookPurpose::After) => match self.store_captures(step, &result.output)? {

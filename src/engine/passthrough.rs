@@ -10,8 +10,9 @@
 //! If there is no terminal (behind `via`, or without an operator), it is a manual step.
 
 use super::attempt::{Attempt, AttemptEnd};
+use super::launch::Permit;
 use super::{Engine, EngineResult};
-use crate::node_client::PreparedCommand;
+use crate::node_client::StepStart;
 use crate::plan::{Change, Manual, Step, StepKind};
 use crate::question::{Answer, ProgramEnd, Question};
 use crate::records::claim::Claim;
@@ -22,7 +23,7 @@ pub(super) fn owns_terminal(step: &Step, claim: &Claim) -> bool {
     matches!(&step.what, StepKind::Change(c) if c.tty) && claim.step == step.instance
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
     /// Whether the program of this change can get the operator's terminal.
     pub(super) fn can_use_terminal(&self, change: &Change, node: &str) -> bool {
         change.tty && self.prompter.is_interactive() && self.plan.supports_passthrough(node)
@@ -44,15 +45,17 @@ impl Engine<'_> {
         &mut self,
         step: &Step,
         change: &Change,
-        node: &str,
-        claim: &Claim,
-        command: &PreparedCommand,
+        permit: Permit<'a>,
+        start: StepStart,
     ) -> EngineResult<Attempt> {
-        let file = match self.client.stage_script(node, claim, command) {
+        let StepStart { node, claim, .. } = &start;
+        let file = match self.launch_on_terminal(permit, &start)? {
             Ok(file) => file,
-            Err(why) => return Ok(Attempt::without_output(AttemptEnd::from_refusal(why))),
+            Err(why) => {
+                self.locks.remove_ended(claim);
+                return Ok(Attempt::without_output(AttemptEnd::from_refusal(why)));
+            }
         };
-        self.locks.keep = true;
         let question = Question::Terminal { step: step.instance.clone(), node: node.into(), file };
         let end = match self.prompter.ask(&question).answer {
             Answer::Ran(ProgramEnd::Exit(code)) => AttemptEnd::Exit(code),
@@ -67,7 +70,7 @@ impl Engine<'_> {
             _ => AttemptEnd::NotStarted("it did not get the terminal".into()),
         };
         let attempt = Attempt::without_output(end);
-        self.update_locks(&attempt);
+        self.note_attempt_end(claim, &attempt);
         Ok(attempt)
     }
 }

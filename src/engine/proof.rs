@@ -4,22 +4,45 @@
 //!
 //! Invariant: the engine takes the proof itself, before the first change and again right before
 //! each exclusive one, unless the last proof is younger than a second and nothing was changed or asked
-//! since. No playbook and no flag can skip it.
+//! since, and once more at the end. No playbook and no flag can skip it.
+//! Invariant: a proof that was delayed, by whatever, is repeated before its change is sent ([`Engine::renew`]).
 //! Invariant: a successful check counts more than fencing or attestation. A sign of life overrides
 //! both. Silence proves nothing.
 //! Invariant: the node that an unplanned failover has lost is never logged in to. It is fenced in
 //! this run or attested.
 
+use super::answers::{Freshness, MAX_PROOF_AGE, Subject};
 use super::look::{LookResult, evidence};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Fence, Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
 use crate::question::{Answer, Question};
 use crate::records::event::{Event, PeerStatus};
 use crate::suggestion::{Hint, SuggestedCommand};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A proof by checks counts for this long, unless something was changed or asked since.
-const MAX_CHECK_AGE: Duration = Duration::from_secs(1);
+/// How many earlier proofs of the same nodes tell how long one takes.
+const KNOWN_PROOFS: usize = 3;
+/// A proof that is delayed again and again is given up after that many repetitions.
+const MAX_RENEWALS: usize = 5;
+
+/// These nodes were inactive. Only a proof makes this value.
+pub(super) struct Proven<'a> {
+    nodes: Vec<&'a Proof>,
+    /// When the oldest of its answers was asked for.
+    asked: Duration,
+}
+
+/// What the fence devices of a node say, with the answer that decides.
+pub(super) enum Power {
+    Off,
+    On(String),
+    Unknown(String),
+}
+
+fn names(proofs: &[&Proof]) -> Vec<String> {
+    proofs.iter().map(|proof| proof.node.clone()).collect()
+}
 
 /// Combines the checks of `inactive` on one node, each with its title. `None`: the check could not
 /// be sent. One false check means active. One undecided check means unknown.
@@ -45,26 +68,38 @@ pub(crate) fn combine_checks(looks: impl IntoIterator<Item = (String, Option<Loo
     }
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
     /// Proves the other nodes inactive, and records that this one becomes active.
-    pub(super) fn before_exclusive_change(&mut self, node: &str) -> EngineResult {
-        if self.plan.exclusive {
-            let of = self.plan.stages[self.position.stage].of.as_deref();
-            if of.is_some() && of == self.plan.source() {
-                // The source of the failover is still active here, so every other node must be
-                // inactive.
-                self.prove_all_except(node)?;
-            } else {
-                self.peers.target_started = true;
-                self.prove_peers(true)?;
+    pub(super) fn before_exclusive_change(&mut self, node: &str) -> EngineResult<Proven<'a>> {
+        let of = self.plan.stages[self.position.stage].of.as_deref();
+        let proven = if of.is_some() && of == self.plan.source() {
+            // The source of the failover is still active here, so every other node must be inactive.
+            self.prove_all_except(node)?
+        } else {
+            self.peers.target_started = true;
+            self.prove_peers(true)?
+        };
+        self.record_new_active_node(node)?;
+        Ok(proven)
+    }
+
+    /// Repeats a proof until it is fresh: its oldest answer is at most a second older than such a proof usually needs. A slow
+    /// check is slow each time, a suspended control host is not.
+    pub(super) fn renew(&mut self, mut proven: Proven<'a>) -> EngineResult {
+        for _ in 0..MAX_RENEWALS {
+            let times = self.peers.proof_times.get(&names(&proven.nodes)).filter(|times| times.len() > 1);
+            let usual =
+                times.and_then(|times| times.iter().rev().take(KNOWN_PROOFS).min().copied()).unwrap_or_default();
+            if self.clock.now().saturating_sub(proven.asked) < MAX_PROOF_AGE + usual + usual / 2 {
+                return Ok(());
             }
-            self.record_new_active_node(node)?;
+            proven = self.prove_nodes(proven.nodes, true)?;
         }
-        Ok(())
+        Err(Halt::NotReady("the answers of the other nodes were too old each time, so they prove nothing".into()))
     }
 
     /// Proves every peer inactive, or ends the run.
-    pub(super) fn prove_peers(&mut self, again: bool) -> EngineResult {
+    pub(super) fn prove_peers(&mut self, again: bool) -> EngineResult<Proven<'a>> {
         let plan = self.plan;
         // The source is active until it has given up.
         let first = plan.initial_proofs();
@@ -72,61 +107,78 @@ impl Engine<'_> {
             |p: &&Proof| self.peers.target_started || plan.failover.is_none() || first.iter().any(|f| f.node == p.node);
         let peers: Vec<&Proof> =
             plan.proof.iter().filter(|p| Some(&p.node) != plan.target.as_ref()).filter(now).collect();
-        let is_recent = |at: Duration| self.clock.now().saturating_sub(at) < MAX_CHECK_AGE;
-        if again && self.peers.checked_at.is_some_and(is_recent) {
-            return Ok(());
+        self.prove_unless_known(peers, again)
+    }
+
+    /// `again`: a proof of the same nodes from a moment ago is enough.
+    fn prove_unless_known(&mut self, nodes: Vec<&'a Proof>, again: bool) -> EngineResult<Proven<'a>> {
+        let subject = Subject::Inactive(names(&nodes));
+        if let Some(known) = self.answers.get(&subject, Freshness::Proof, self.clock.now()).filter(|_| again) {
+            return Ok(Proven { nodes, asked: known.asked });
         }
-        // The proof may use the checks after the last command, so it counts from there.
-        let began = self.peers.verified.as_ref().map(|(at, _)| *at).filter(|at| is_recent(*at));
-        let began = began.unwrap_or(self.clock.now());
-        self.prove_nodes(peers.clone(), again)?;
+        let proven = self.prove_nodes(nodes, again)?;
         let is_checked = |p: &&Proof| {
             self.peers.status.get(&p.node) == Some(&PeerStatus::LookedAt) && self.locks.owned.contains(&p.node)
         };
-        self.peers.checked_at = peers.iter().all(is_checked).then_some(began);
-        Ok(())
+        if proven.nodes.iter().all(is_checked) {
+            self.answers.put(subject, Vec::new(), proven.asked);
+        }
+        Ok(proven)
     }
 
     /// Proves all nodes inactive except this one, which is to become active again. The run's target
     /// is included.
-    pub(super) fn prove_all_except(&mut self, node: &str) -> EngineResult {
+    pub(super) fn prove_all_except(&mut self, node: &str) -> EngineResult<Proven<'a>> {
         let plan = self.plan;
         let all = plan.proof.iter().chain(&plan.closing).chain(&plan.undone);
-        self.prove_nodes(all.filter(|p| p.node != node).collect(), true)
+        self.prove_unless_known(all.filter(|p| p.node != node).collect(), true)
     }
 
     /// Proves all nodes inactive except the source and the target of a failover.
     pub(super) fn prove_bystanders(&mut self) -> EngineResult {
         let plan = self.plan;
         let is_involved = |n: &str| plan.target.as_deref() == Some(n) || plan.source() == Some(n);
-        self.prove_nodes(plan.proof.iter().filter(|p| !is_involved(&p.node)).collect(), false)
+        self.prove_nodes(plan.proof.iter().filter(|p| !is_involved(&p.node)).collect(), false).map(drop)
     }
 
-    fn prove_nodes(&mut self, peers: Vec<&Proof>, again: bool) -> EngineResult {
+    /// The slow evidence comes first, so that the checks are the newest answers.
+    fn prove_nodes(&mut self, all: Vec<&'a Proof>, again: bool) -> EngineResult<Proven<'a>> {
         let lost_node = self.plan.lost_node();
-        let (lost, peers): (Vec<_>, Vec<_>) = peers.into_iter().partition(|p| lost_node == Some(&p.node));
-        let nodes: Vec<String> = peers.iter().map(|p| p.node.clone()).collect();
-        let greetings = self.greet_nodes(&nodes)?;
-        let reached: Vec<&Proof> =
-            peers.iter().zip(&greetings).filter_map(|(p, greeting)| greeting.is_ok().then_some(*p)).collect();
-        let mut statuses = self.run_proofs(&reached)?.into_iter();
-        let mut refused = Vec::new();
-        for (node, greeting) in nodes.into_iter().zip(greetings) {
-            let proven = match greeting {
-                Ok(()) => {
-                    let proven = statuses.next().expect("each peer that was reached was looked at");
-                    self.recheck_unreachable(&node, proven)?
+        let (lost, peers): (Vec<&Proof>, Vec<&Proof>) = all.iter().partition(|p| lost_node == Some(&p.node));
+        let greetings = self.greet_nodes(&names(&peers))?;
+        // In the order of the records: the peers, then the lost node.
+        let mut statuses: BTreeMap<usize, PeerStatus> = BTreeMap::new();
+        let (mut reached, mut asked) = (Vec::new(), Duration::MAX);
+        for (at, (peer, greeting)) in peers.iter().zip(greetings).enumerate() {
+            match greeting {
+                Ok(()) => reached.push((at, *peer)),
+                Err(why) => {
+                    statuses.insert(at, self.handle_unreachable(&peer.node, &why)?);
+                    asked = asked.min(self.clock.now());
                 }
-                Err(why) => self.handle_unreachable(&node, &why)?,
-            };
-            self.record_proof(node, proven, again, &mut refused)?;
+            }
         }
-        for peer in lost {
-            let proven = self.prove_lost_node(&peer.node, again)?;
-            self.record_proof(peer.node.clone(), proven, again, &mut refused)?;
+        for (at, peer) in (peers.len()..).zip(&lost) {
+            let (status, since) = self.prove_lost_node(&peer.node, again)?;
+            statuses.insert(at, status);
+            asked = asked.min(since);
+        }
+        // The proof may use the checks after the last command, so it counts from there.
+        let recent = self.answers.fresh(Freshness::Proof, self.clock.now());
+        let verified =
+            recent.filter(|answer| matches!(answer.subject, Subject::Verification(..))).map(|a| a.asked).min();
+        asked = asked.min(verified.unwrap_or(self.clock.now()));
+        let (positions, reached): (Vec<usize>, Vec<&Proof>) = reached.into_iter().unzip();
+        for ((at, peer), status) in positions.into_iter().zip(&reached).zip(self.run_proofs(&reached)?) {
+            statuses.insert(at, self.recheck_unreachable(&peer.node, status)?);
+        }
+        self.peers.proof_times.entry(names(&all)).or_default().push(self.clock.now().saturating_sub(asked));
+        let mut refused = Vec::new();
+        for (peer, status) in peers.iter().chain(&lost).zip(statuses.into_values()) {
+            self.record_proof(peer.node.clone(), status, again, &mut refused)?;
         }
         if refused.is_empty() {
-            return Ok(());
+            return Ok(Proven { nodes: all, asked });
         }
         let active = self.peers.status.values().filter(|p| matches!(p, PeerStatus::Active(_))).count();
         if let (Procedure::Activate, Some(to), 1, false) =
@@ -166,6 +218,7 @@ impl Engine<'_> {
             && let Err(u) = self.client.greet(node)
         {
             self.greeted.remove(node);
+            self.unreachable.insert(node.into());
             self.record(Event::NodeUnreachable { node: node.into(), why: u.why() })?;
             return self.handle_unreachable(node, &u.why());
         }
@@ -174,8 +227,9 @@ impl Engine<'_> {
 
     /// Handles a peer that cannot be reached. The source of a failover can be given up as lost.
     fn handle_unreachable(&mut self, node: &str, why: &str) -> EngineResult<PeerStatus> {
-        if !self.can_switch_to_unplanned(node) || !self.prompter.is_interactive() {
-            if self.can_switch_to_unplanned(node) {
+        let can_switch = self.can_switch_to_unplanned(node);
+        if !can_switch || !self.prompter.is_interactive() {
+            if can_switch && !self.is_attested(node) {
                 self.add_hint(format!("on a terminal `hawiz resume` offers to continue without {node}"));
             }
             return self.require_attestation(node, why);
@@ -192,46 +246,53 @@ impl Engine<'_> {
     }
 
     /// Proves the lost node of an unplanned failover inactive: it was fenced in this run, or it is
-    /// attested.
-    fn prove_lost_node(&mut self, node: &str, again: bool) -> EngineResult<PeerStatus> {
+    /// attested. Also returns when the evidence was asked for.
+    fn prove_lost_node(&mut self, node: &str, again: bool) -> EngineResult<(PeerStatus, Duration)> {
         let plan = self.plan;
-        let Some(fence) = plan.fence_of(node).filter(|f| self.is_fenced(f)) else {
-            let why = match plan.fence_of(node) {
-                Some(_) => "its power is not known to be off",
-                None => "it is treated as lost, and no fence device is known for it",
-            };
-            return self.require_attestation(node, why);
+        let attested = |engine: &mut Self, why: &str| Ok((engine.require_attestation(node, why)?, engine.clock.now()));
+        let fence = match plan.fence_of(node) {
+            Some(fence) if self.is_fenced(fence) => fence,
+            Some(_) => return attested(self, "its power is not known to be off"),
+            None => return attested(self, "it is treated as lost, and no fence device is known for it"),
         };
         // Its power may have been switched on again since. A device may need seconds for its answer, so it is asked while
         // the probes go on, and again if they took much longer.
         let ask = again || self.position.last_changed_step.is_some();
-        let mut on = if ask { self.power_is_on(fence)? } else { None };
+        let mut asked = self.clock.now();
+        let mut power = if ask { self.power(fence)? } else { Power::Off };
         let answered_at = self.clock.now();
         if let Some(sign) = self.sign_of_life(node)? {
-            return Ok(PeerStatus::Alive(sign));
+            return Ok((PeerStatus::Alive(sign), asked));
         }
-        if ask && on.is_none() && self.clock.now().saturating_sub(answered_at) >= MAX_CHECK_AGE {
-            on = self.power_is_on(fence)?;
+        if ask && matches!(power, Power::Off) && self.clock.now().saturating_sub(answered_at) >= MAX_PROOF_AGE {
+            asked = self.clock.now();
+            power = self.power(fence)?;
         }
-        if let Some(on) = on {
-            return Ok(PeerStatus::Active(format!("its power is on again: {on}")));
+        match power {
+            Power::Off => Ok((PeerStatus::Fenced(fence.by.clone()), asked)),
+            Power::On(on) => Ok((PeerStatus::Active(format!("its power is on again: {on}")), asked)),
+            Power::Unknown(why) => {
+                attested(self, &format!("its fence device cannot tell whether the power is still off ({why})"))
+            }
         }
-        Ok(PeerStatus::Fenced(fence.by.clone()))
     }
 
-    /// The answer of the first fence device that says *on*, or `None`.
-    pub(super) fn power_is_on(&mut self, fence: &Fence) -> EngineResult<Option<String>> {
+    /// Asks the fence devices. The power is off only if each of them says so.
+    pub(super) fn power(&mut self, fence: &Fence) -> EngineResult<Power> {
         let plan = self.plan;
+        let mut power = Power::Off;
         for step in plan.steps().filter(|s| fence.steps.contains(&s.instance)) {
             let (StepKind::Check(check), Some(at)) = (&step.what, self.resolve_location(&step.place)) else { continue };
             for (_, look) in &check.looks {
                 let result = self.look(step, &at, look, LookPurpose::Proof)?;
-                if result.answer == LookAnswer::No {
-                    return Ok(Some(result.summary()));
+                match result.answer {
+                    LookAnswer::Yes => {}
+                    LookAnswer::No => return Ok(Power::On(result.summary())),
+                    LookAnswer::Unsettled | LookAnswer::CouldNotLook => power = Power::Unknown(result.summary()),
                 }
             }
         }
-        Ok(None)
+        Ok(power)
     }
 
     /// Runs the checks of `inactive`: nodes in parallel, the checks of one node in order.
@@ -283,13 +344,15 @@ impl Engine<'_> {
 
     /// Uses the verification of the last change for a check of `inactive`, if it has just shown the same on that node.
     fn reuse_verification(&mut self, step: &Step, node: &str, look: &Look) -> EngineResult<Option<LookResult>> {
-        let recent = self.peers.verified.iter().filter(|(at, _)| self.clock.now().saturating_sub(*at) < MAX_CHECK_AGE);
-        let mut verified = recent.flat_map(|(_, verified)| verified);
-        let Some(same) = verified.find(|v| v.node == node && self.plan.is_same_question(look, &v.look)) else {
-            return Ok(None);
-        };
-        let LookResult { reply, output, .. } = same.result.clone();
-        let (result, taken) = self.look_request(step, node, &same.look, LookPurpose::Proof).into_result(reply, output);
+        let same = self.answers.fresh(Freshness::Proof, self.clock.now()).find_map(|answer| match &answer.subject {
+            Subject::Verification(on, verification) if on == node && self.plan.is_same_question(look, verification) => {
+                Some((verification.clone(), answer.results.first()?.1.clone()))
+            }
+            _ => None,
+        });
+        let Some((verification, LookResult { reply, output, .. })) = same else { return Ok(None) };
+        let (result, taken) =
+            self.look_request(step, node, &verification, LookPurpose::Proof).into_result(reply, output);
         self.record(Event::Looked(taken))?;
         Ok(Some(result))
     }
@@ -299,19 +362,22 @@ impl Engine<'_> {
         Ok(self.run_proofs(&[proof])?.pop().expect("one was asked for"))
     }
 
+    /// An attestation on the command line counts from the start of the invocation.
+    pub(super) fn has_valid_attestation(&self, node: &str) -> bool {
+        let by_flag = self.options.attest.iter().any(|attested| attested == node).then_some(self.time.started_at);
+        let at = self.peers.attested.get(node).copied().or(by_flag);
+        at.is_some_and(|at| self.clock.now().saturating_sub(at) < self.options.attestation_lifetime)
+    }
+
     /// For a peer that cannot be checked: it must be attested, and must not show a sign of life.
     fn require_attestation(&mut self, node: &str, why: &str) -> EngineResult<PeerStatus> {
         if let Some(sign) = self.sign_of_life(node)? {
             return Ok(PeerStatus::Alive(sign));
         }
-        if self.options.attest.iter().any(|n| n == node) {
-            self.peers.attested.entry(node.to_string()).or_insert(self.time.started_at);
-        }
-        let fresh = |at: &Duration| self.clock.now().saturating_sub(*at) < self.options.attestation_lifetime;
-        if self.peers.attested.get(node).is_some_and(fresh) {
+        if self.has_valid_attestation(node) {
             return Ok(PeerStatus::Attested);
         }
-        if !self.prompter.is_interactive() && self.peers.attested.contains_key(node) {
+        if !self.prompter.is_interactive() && self.is_attested(node) {
             let long = self.options.attestation_lifetime.as_secs();
             return Ok(PeerStatus::CannotTell(format!("its attestation is older than {long}s and no longer counts")));
         }
@@ -342,27 +408,6 @@ impl Engine<'_> {
                 }
                 _ => return Ok(PeerStatus::CannotTell(format!("{cannot}, and it was not attested"))),
             }
-        }
-    }
-
-    /// After `deactivate` and `rejoin`, the target must be inactive by the same checks that other nodes
-    /// would use. After `rejoin` it must also be a standby.
-    pub(super) fn prove_target_state(&mut self) -> EngineResult {
-        let plan = self.plan;
-        let Some(closing) = &plan.closing else { return Ok(()) };
-        let proven = self.run_proof(closing)?;
-        self.record(Event::ProofTaken { node: closing.node.clone(), proven: proven.clone(), again: false })?;
-        let (node, standby) = (&closing.node, plan.closing_standby());
-        if let PeerStatus::Active(why) | PeerStatus::CannotTell(why) = proven {
-            let went_through = if standby.is_some() { "`rejoin`" } else { "its deactivation" };
-            return Err(Halt::Failed(format!("{node} went through {went_through}, but is not inactive: {why}")));
-        }
-        let Some(standby) = standby else { return Ok(()) };
-        match self.run_proof(standby)? {
-            PeerStatus::Active(why) | PeerStatus::CannotTell(why) => {
-                Err(Halt::Failed(format!("{node} went through `rejoin`, but is no standby: {why}")))
-            }
-            _ => Ok(()),
         }
     }
 

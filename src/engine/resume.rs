@@ -1,17 +1,18 @@
 //! Resuming: checks finished steps again before anything is changed.
 //!
 //! Invariant: a finished step is repeated only if a check shows that its effect is gone.
+//! Invariant: one resume finds all such steps.
 //! Invariant: captured values stay as they are.
 //! Invariant: differences are reported before the first change.
 //!
 //! The decision uses the step's instance and the journal, never its position or title.
 
-use super::{Engine, EngineResult, Halt};
-use crate::plan::{Check, Location, LookAnswer, OnFailure, Plan, Step, StepKind, Undo};
+use super::proof::Power;
+use super::{Engine, EngineResult, Halt, LookResult};
+use crate::node_client::LookReply;
+use crate::plan::{Check, Look, LookAnswer, LookPurpose, OnFailure, Step, StepKind};
 use crate::records::event::{Event, Outcome};
-use crate::records::run_state::RunState;
-use crate::shell::{ShellCommand, Value};
-use std::collections::{BTreeSet, HashMap};
+use crate::shell::Value;
 use std::time::Duration;
 
 impl Engine<'_> {
@@ -44,54 +45,77 @@ impl Engine<'_> {
     /// are reported.
     pub(super) fn recheck_finished_steps(&mut self) -> EngineResult {
         let plan = self.plan;
-        let reversed = reversed_steps(plan, &self.state);
+        let lasting = self.lasting_changes();
+        let mut lost = Vec::new();
         for (at, step) in plan.steps().enumerate() {
-            let Some(outcome) = self.state.outcome(&step.instance).cloned() else { continue };
-            if reversed.contains(&step.instance) || self.is_to_be_repeated(step) {
-                continue;
-            }
-            if let (StepKind::Check(check), Outcome::Passed) = (&step.what, &outcome) {
-                if self.is_finished(at, step) {
-                    self.recheck_guard(step, check)?;
+            match (&step.what, self.state.outcome(&step.instance)) {
+                (StepKind::Check(check), Some(Outcome::Passed)) if self.is_finished(at, step) => {
+                    self.recheck_guard(step, check)?
                 }
-                continue;
-            }
-            let looks = super::final_checks::expected(step, Some(&outcome));
-            let Some(node) = self.resolve_location(&step.place) else { continue };
-            for (look, purpose) in looks {
-                let result = self.look_until(step, &node, look, purpose, Duration::ZERO)?;
-                let title = self.title(step);
-                match result.answer {
-                    LookAnswer::Yes => {}
-                    LookAnswer::No => {
-                        let why = format!("`{title}` was true on {node}, but is no longer: {}", result.summary());
-                        self.record(Event::Noted { text: why.clone() })?;
-                        // Its turn comes again after its stage's gate, which needs an operator who
-                        // has seen this.
-                        if !self.prompter.is_interactive() {
-                            // An operator who resumes the run once more has read this.
-                            let failed = Outcome::Failed(format!("it is no longer so: {}", result.summary()));
-                            self.finish_step(
-                                step,
-                                &node,
-                                failed,
-                                result.reply.code,
-                                String::new(),
-                                self.working_time(),
-                            )?;
-                            return Err(Halt::Stopped(why));
-                        }
-                        self.position.repeated.insert(step.instance.clone());
-                        break;
-                    }
-                    _ => {
-                        let why = format!("cannot tell whether `{title}` is still so on {node}: {}", result.summary());
-                        return Err(Halt::Stopped(why));
-                    }
-                }
+                _ if self.is_to_be_repeated(step) || !lasting.iter().any(|other| other.instance == step.instance) => {}
+                _ => lost.extend(self.recheck_change(step)?),
             }
         }
-        Ok(())
+        for (stage, text) in self.recheck_skipped_stages()? {
+            self.position.repeated.insert(stage.id.clone());
+            self.record(Event::Noted { text })?;
+        }
+        // Their turn comes again after the gates, which need an operator who has seen this. An operator who resumes the run
+        // once more has read it.
+        if lost.is_empty() || self.prompter.is_interactive() { Ok(()) } else { Err(Halt::Stopped(lost.join("; "))) }
+    }
+
+    /// Checks a finished change again. Returns a description if its effect is gone; then its turn comes again.
+    fn recheck_change(&mut self, step: &Step) -> EngineResult<Option<String>> {
+        let outcome = self.state.outcome(&step.instance).cloned();
+        let Some(node) = self.resolve_location(&step.place) else { return Ok(None) };
+        if matches!(outcome, Some(Outcome::Skipped(_))) && self.state.was_rebooted_since(&step.instance) {
+            // The reason for which it was not needed may have gone with the reboot. Its turn decides anew.
+            self.position.repeated.insert(step.instance.clone());
+            return Ok(None);
+        }
+        for (look, purpose) in super::final_checks::expected(step, outcome.as_ref()) {
+            let result = match self.unreachable.contains(&node) {
+                true => self.unanswered_look(step, &node, look, purpose),
+                false => self.look_until(step, &node, look, purpose, Duration::ZERO)?,
+            };
+            if result.answer == LookAnswer::Yes {
+                continue;
+            }
+            if self.explains(step, &node, &result)? {
+                return Ok(None);
+            }
+            let (title, summary) = (self.title(step), result.summary());
+            if result.answer != LookAnswer::No {
+                return Err(Halt::Stopped(format!("cannot tell whether `{title}` is still so on {node}: {summary}")));
+            }
+            let text = format!("`{title}` was true on {node}, but is no longer: {summary}");
+            self.record(Event::Noted { text: text.clone() })?;
+            if !self.prompter.is_interactive() {
+                let failed = Outcome::Failed(format!("it is no longer so: {summary}"));
+                self.finish_step(step, &node, failed, result.reply.code, String::new(), self.working_time())?;
+            }
+            self.position.repeated.insert(step.instance.clone());
+            return Ok(Some(text));
+        }
+        Ok(None)
+    }
+
+    /// The result of a look on a node that has just failed to answer. Another request would only prolong the outage.
+    fn unanswered_look(&self, step: &Step, node: &str, look: &Look, purpose: LookPurpose) -> LookResult {
+        let reply = LookReply { problem: Some(format!("cannot reach {node}")), ..LookReply::default() };
+        self.look_request(step, node, look, purpose).into_result(reply, Value::default()).0
+    }
+
+    /// The outcome of a step whose effect is gone, but that must not run again.
+    pub(super) fn refuse_repeat(&self, step: &Step) -> Option<Outcome> {
+        let was_finished = self.state.steps.get(&step.instance).is_some_and(|s| s.has_succeeded)
+            || self.position.repeated.contains(&self.plan.stages[self.position.stage].id);
+        let target = self.plan.target.as_deref().unwrap_or_default();
+        let is_refused = was_finished && self.history().forbids_repeat(step, &self.position.repeated);
+        is_refused.then(|| {
+            Outcome::LeftOut(format!("it is no longer so, and is not repeated, because {target} has been active"))
+        })
     }
 
     /// Repeats the fencing of an earlier invocation if it does not hold: the power is on again, or
@@ -109,9 +133,12 @@ impl Engine<'_> {
         if off.is_empty() || !off.iter().all(was_sent) || self.has_target_started() {
             return Ok(());
         }
-        let on = match self.power_is_on(fence)? {
-            Some(on) => Some(format!("its power is on: {on}")),
-            None => self.sign_of_life(lost_node)?.map(|sign| format!("it shows a sign of life: {sign}")),
+        let on = match self.power(fence)? {
+            Power::On(on) => Some(format!("its power is on: {on}")),
+            // The proof does not accept a device that cannot tell.
+            Power::Off | Power::Unknown(_) => {
+                self.sign_of_life(lost_node)?.map(|sign| format!("it shows a sign of life: {sign}"))
+            }
         };
         let Some(why) = on else { return Ok(()) };
         let why = format!("{lost_node} was fenced in this run, but {why}");
@@ -128,6 +155,9 @@ impl Engine<'_> {
     /// Checks a precondition again. The changes of this run may have made it false, so a difference
     /// is only reported.
     fn recheck_guard(&mut self, step: &Step, check: &Check) -> EngineResult {
+        if self.nodes_of(step).iter().any(|node| self.unreachable.contains(node)) {
+            return Ok(());
+        }
         let results = self.check_once(step, check)?;
         if let Some(why) = super::check::failure_reason(check, &results) {
             let text = format!("`{}` was true before this run's changes; now: {why}", self.title(step));
@@ -135,50 +165,4 @@ impl Engine<'_> {
         }
         Ok(())
     }
-}
-
-/// Instances whose effect a later step of this run has begun to reverse on the same node. The later
-/// step names the earlier one in `reverses`, runs its undo command, or has the opposite kind. For
-/// example, a service that was stopped and started again is not expected to be stopped.
-pub fn reversed_steps(plan: &Plan, state: &RunState) -> BTreeSet<String> {
-    let node_of = |place: &Location| match place {
-        Location::Node(n) => Some(n.clone()),
-        Location::Here => Some("here".into()),
-        Location::Role(key) | Location::OneOf { key, .. } => state.values.get(key).map(Value::to_display),
-    };
-    let has_begun = |later: &Step| {
-        let done = matches!(state.outcome(&later.instance), Some(Outcome::Done | Outcome::Already));
-        done || state.steps.get(&later.instance).is_some_and(|s| s.started_attempts() > 0)
-    };
-    // From the last step to the first: the reversing commands so far, by node.
-    let mut undone: HashMap<(&[u8], Option<String>), Vec<&ShellCommand>> = HashMap::new();
-    let mut later: HashMap<Option<String>, Vec<&Step>> = HashMap::new();
-    let mut named_ids = BTreeSet::new();
-    let mut reversed = BTreeSet::new();
-    let all: Vec<&Step> = plan.steps().filter(|s| s.is_change()).collect();
-    for step in all.into_iter().rev() {
-        let node = node_of(&step.place);
-        let undo = match &step.what {
-            StepKind::Change(change) => match &change.undo {
-                Undo::Run(undo) => Some(undo),
-                _ => None,
-            },
-            _ => None,
-        };
-        let is_undone = |undo: &ShellCommand| {
-            undone.get(&(&undo.text.0[..], node.clone())).is_some_and(|later| later.contains(&undo))
-        };
-        let is_ended = || later.get(&node).is_some_and(|later| later.iter().any(|l| plan.ends(l, step)));
-        if undo.is_some_and(is_undone) || named_ids.contains(&(step.id.as_str(), node.clone())) || is_ended() {
-            reversed.insert(step.instance.clone());
-        }
-        if has_begun(step) {
-            later.entry(node.clone()).or_default().push(step);
-            named_ids.extend(step.reverses.iter().map(|id| (id.as_str(), node.clone())));
-            if let StepKind::Change(change) = &step.what {
-                undone.entry((&change.run.text.0[..], node)).or_default().push(&change.run);
-            }
-        }
-    }
-    reversed
 }

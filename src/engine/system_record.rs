@@ -9,12 +9,12 @@
 //!
 //! The debts of a run must be known to the next operator, on any control host.
 
+use super::outage::{Activity, ServiceState};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Plan, Procedure, Step, StepKind};
 use crate::records::event::{Event, Outcome, PeerStatus, Verdict};
+use crate::records::run_state::StepState;
 use crate::records::system_record::{Debt, DebtKind, SystemRecord, Tested};
-
-const REPLACED: &str = "before ";
 
 /// A node, and why the record could not be written there.
 pub(super) type WriteResult = (String, Result<(), String>);
@@ -60,28 +60,51 @@ impl Engine<'_> {
         }
         // The source may have such a change as well, but it makes no node active.
         let activates = self.plan.procedure.activates() && self.plan.target.as_deref() == Some(node);
+        if activates {
+            record.unfinished = Some(self.state.run.clone());
+        }
         let is_written = before.epoch > 0 && (!activates || before.run == self.state.run);
         if record.has_same_state(&before) && is_written {
             return Ok(());
         }
         let ours = activates || record.active != before.active;
-        self.keep_replaced(node, before);
+        self.peers.replaced_record.get_or_insert(before);
         self.write_record(record, Some(node), ours)
     }
 
-    /// Keeps the record that this invocation replaced. It is stored beside the records of the
-    /// nodes, under a name that no system has.
-    fn keep_replaced(&mut self, node: &str, before: SystemRecord) {
-        let is_kept = self.replaced().is_some();
-        if let Some(g) = self.greeted.get_mut(node).filter(|_| !is_kept) {
-            g.registers.push(SystemRecord { system: format!("{REPLACED}{}", before.system), ..before });
+    /// Enters a temporary change as pending clean-up before it is made. It is not reported: usually this run undoes it.
+    pub(super) fn record_temporary_change(&mut self, step: &Step, node: &str) -> EngineResult {
+        let Some(before) = self.system_record() else { return Ok(()) };
+        let mut record = before.clone();
+        record.add_debt(self.temporary_debt(step, node));
+        if !record.has_same_state(&before) {
+            record.epoch += 1;
+            self.peers.replaced_record.get_or_insert(before);
+            self.write_on_nodes(self.record_keepers(), &record);
         }
+        Ok(())
     }
 
-    fn replaced(&self) -> Option<SystemRecord> {
-        let mut all = self.greeted.values().flat_map(|g| &g.registers);
-        let kept = all.find_map(|r| Some((r, r.system.strip_prefix(REPLACED)?)));
-        kept.map(|(r, system)| SystemRecord { system: system.into(), ..r.clone() })
+    fn temporary_debt(&self, step: &Step, node: &str) -> Debt {
+        let why = format!("`{}` is temporary, and was not undone", self.title(step));
+        Debt { node: node.into(), owes: DebtKind::Step(step.instance.clone()), run: self.state.run.clone(), why }
+    }
+
+    /// The locked nodes that answer.
+    fn record_keepers(&self) -> Vec<String> {
+        self.locks.owned.iter().filter(|node| *node != "here" && !self.unreachable.contains(*node)).cloned().collect()
+    }
+
+    /// Whether an earlier run has left this step as pending clean-up.
+    pub(super) fn is_pending_clean_up(&self, step: &Step, node: &str) -> bool {
+        let is_it = |debt: &Debt| debt.node == node && debt.owes == DebtKind::Step(step.instance.clone());
+        self.system_record().is_some_and(|record| record.debts.iter().any(is_it))
+    }
+
+    /// Whether another run had begun to move the service, and had not finished, when this one began.
+    pub(super) fn follows_unfinished_run(&self) -> bool {
+        let record = self.peers.replaced_record.clone().or_else(|| self.system_record());
+        record.and_then(|record| record.unfinished).is_some_and(|run| run != self.state.run)
     }
 
     /// Nodes that were only attested as inactive. Services may still be enabled there, and data
@@ -102,34 +125,67 @@ impl Engine<'_> {
         unchecked.map(owes).collect()
     }
 
-    /// Steps that were skipped although they were required, that failed and were ignored, or whose
-    /// outcome is unknown.
-    fn step_debts(&self) -> Vec<Debt> {
-        let h = &self.state;
-        let why = |step: &crate::records::run_state::StepState| match &step.outcome {
-            _ if matches!(step.undone, Some(Outcome::UndoFailed(_) | Outcome::Unknown(_))) && !h.undoing => {
+    /// What this run leaves open. An unfinished run has only what another run would not notice: a temporary change, a failed
+    /// undo, and a change that is done but not verified.
+    fn step_debts(&self, verdict: Verdict) -> Vec<Debt> {
+        let is_over =
+            matches!(verdict, Verdict::Completed | Verdict::Degraded | Verdict::Unknown) && !self.state.undoing;
+        let has_both_checks = |instance: &String| {
+            let step = self.plan.steps().find(|step| step.instance == *instance);
+            step.is_some_and(
+                |step| matches!(&step.what, StepKind::Change(c) if c.done.is_some() && !c.verify.is_empty()),
+            )
+        };
+        let why = |instance: &String, step: &StepState| match &step.outcome {
+            _ if matches!(step.undone, Some(Outcome::UndoFailed(_) | Outcome::Unknown(_))) => {
                 Some(format!("`{}` is still in place: its undo failed", step.title))
             }
-            Some(Outcome::Unknown(why)) if step.is_still_changed() => {
+            Some(Outcome::Unknown(why)) if is_over && step.is_still_changed() => {
                 Some(format!("what became of `{}` is not known: {why}", step.title))
             }
-            Some(Outcome::Failed(why)) => Some(format!("`{}` failed: {why}", step.title)),
-            Some(Outcome::LeftOut(why)) => Some(format!("`{}` was skipped: {why}", step.title)),
+            Some(Outcome::Failed(why)) if is_over => Some(format!("`{}` failed: {why}", step.title)),
+            Some(Outcome::LeftOut(why)) if is_over => Some(format!("`{}` was skipped: {why}", step.title)),
+            Some(Outcome::Failed(_) | Outcome::Unknown(_)) | None
+                if step.is_still_changed() && has_both_checks(instance) =>
+            {
+                Some(format!("`{}` is not verified", step.title))
+            }
             _ => None,
         };
-        let debt = |(id, step): (&String, &crate::records::run_state::StepState)| {
-            let (node, why) = (step.node.clone(), why(step)?);
-            Some(Debt { node, owes: DebtKind::Step(id.clone()), run: h.run.clone(), why })
+        let debt = |(instance, step): (&String, &StepState)| {
+            let (node, why) = (step.node.clone(), why(instance, step)?);
+            Some(Debt { node, owes: DebtKind::Step(instance.clone()), run: self.state.run.clone(), why })
         };
-        h.steps.iter().filter_map(debt).collect()
+        let temporary = self
+            .temporary_changes()
+            .into_iter()
+            .map(|step| self.temporary_debt(step, &self.state.steps[&step.instance].node));
+        self.state.steps.iter().filter_map(debt).chain(temporary).collect()
+    }
+
+    /// Whether this run has done the step that another one had left open.
+    fn settles(&self, debt: &Debt) -> bool {
+        let DebtKind::Step(instance) = &debt.owes else { return false };
+        let (Some(step), Some(state)) =
+            (self.plan.steps().find(|s| s.instance == *instance), self.state.steps.get(instance))
+        else {
+            return false;
+        };
+        match (&state.outcome, &state.undone) {
+            (Some(Outcome::Done), Some(Outcome::Undone)) => step.temporary,
+            (Some(Outcome::Done | Outcome::Already), None) => !step.temporary,
+            _ => false,
+        }
     }
 
     /// Updates the record at the end of an invocation, while the nodes are locked.
-    pub(super) fn update_system_record(&mut self, verdict: Verdict) {
+    pub(super) fn update_system_record(&mut self, verdict: Verdict, service: &ServiceState) {
         // A journal that cannot be written shows with the last record.
         let _ = self.share_record();
         let finished = matches!(verdict, Verdict::Completed | Verdict::Degraded);
-        if let Some(before) = self.replaced().filter(|_| !finished && !self.state.has_changed_anything()) {
+        if let Some(before) =
+            self.peers.replaced_record.clone().filter(|_| !finished && !self.state.has_changed_anything())
+        {
             // The change that would have made the node active was refused, so the old record is
             // restored.
             if let Err(Halt::NotReady(why)) = self.write_record(before, None, false) {
@@ -137,11 +193,14 @@ impl Engine<'_> {
             }
             return;
         }
-        let (Some((before, mut after)), Some(target)) = (self.updated_record(verdict), self.plan.target.clone()) else {
+        let (Some((before, mut after)), Some(target)) =
+            (self.updated_record(verdict, service), self.plan.target.clone())
+        else {
             return;
         };
         // A run that found everything done writes nothing, unless that settles a debt.
-        let settles_debt = before.debts.iter().any(|d| d.node == target && !after.debts.contains(d));
+        let settles_debt =
+            before.debts.iter().any(|d| !after.debts.contains(d)) || before.unfinished != after.unfinished;
         // Work that is missing on a node that does not answer is recorded even if nothing was left to do elsewhere.
         let is_missing =
             |s: &Step| s.if_reachable && matches!(self.state.outcome(&s.instance), Some(Outcome::LeftOut(_)));
@@ -153,7 +212,12 @@ impl Engine<'_> {
         if self.locks.owned.is_empty() {
             locked = self.lock_nodes(vec![target]);
             // The record was read before the lock was taken, so it may be out of date.
-            after = self.updated_record(verdict).map_or(after, |(_, after)| after);
+            after = self.updated_record(verdict, service).map_or(after, |(_, after)| after);
+        }
+        if (&after.active, &after.debts) == (&before.active, &before.debts) {
+            // The final report itself says whether the run is finished.
+            after.epoch += 1;
+            return drop(self.write_on_nodes(self.record_keepers(), &after));
         }
         let ours = after.active != before.active;
         if let Err(Halt::NotReady(why) | Halt::Locked(why)) = locked.and_then(|()| self.write_record(after, None, ours))
@@ -164,12 +228,14 @@ impl Engine<'_> {
     }
 
     /// The current record, and the record after this run.
-    fn updated_record(&self, verdict: Verdict) -> Option<(SystemRecord, SystemRecord)> {
+    fn updated_record(&self, verdict: Verdict, service: &ServiceState) -> Option<(SystemRecord, SystemRecord)> {
         let plan = self.plan;
         let (before, target) = (self.system_record()?, plan.target.as_deref()?);
         let mut record = before.clone();
         let finished = matches!(verdict, Verdict::Completed | Verdict::Degraded);
         let from = plan.source().filter(|from| plan.is_source(from));
+        // Undos may be left on a node that does not answer.
+        let is_back = self.state.undoing && from.is_some() && service.active_node() == from;
         match (&plan.procedure, verdict) {
             (Procedure::Failover, _) if finished => {
                 from.into_iter().for_each(|from| record.deactivated(from));
@@ -178,7 +244,7 @@ impl Engine<'_> {
             (Procedure::Activate, _) if finished => record.activated(target),
             // It was active before this run, and the rollback has left it active.
             (Procedure::Activate, Verdict::RolledBack) if self.last_known_active(target) => {}
-            (Procedure::Failover, Verdict::RolledBack) => {
+            (Procedure::Failover, _) if verdict == Verdict::RolledBack || is_back => {
                 record.deactivated(target);
                 from.into_iter().for_each(|from| record.activated(from));
             }
@@ -194,20 +260,26 @@ impl Engine<'_> {
             (Procedure::Deactivate, Verdict::RolledBack) if before.active.is_none() => record.activated(target),
             _ => {}
         }
-        if finished && plan.procedure.activates() {
+        let run = &self.state.run;
+        // The debts of this run are computed anew, because a later invocation may have paid them.
+        record.debts.retain(|debt| {
+            !self.settles(debt)
+                && (debt.run != *run || debt.owes == DebtKind::Deactivation && verdict != Verdict::RolledBack)
+        });
+        if finished && plan.procedure.activates() || is_back {
             // Usually they are recorded before the first exclusive change. A playbook may have none.
-            for debt in self.deactivation_debts() {
-                record.add_debt(debt);
-            }
+            self.deactivation_debts().into_iter().for_each(|debt| record.add_debt(debt));
         }
-        if finished || matches!(verdict, Verdict::Unknown) {
-            for debt in self.step_debts() {
-                record.add_debt(debt);
-            }
-        }
-        if verdict == Verdict::RolledBack {
-            let run = &self.state.run;
-            record.debts.retain(|d| d.run != *run);
+        self.step_debts(verdict).into_iter().for_each(|debt| record.add_debt(debt));
+        if finished && (plan.procedure.activates() || plan.closing.is_some()) || is_back {
+            record.unfinished = None;
+        } else if verdict == Verdict::RolledBack {
+            // A rollback does not repair what an earlier run has left.
+            let is_whole =
+                service.active_node().is_some() || service.of(target) == Activity::Inactive && from.is_none();
+            record.unfinished = record.unfinished.filter(|other| other != run || !is_whole);
+        } else if self.can_cause_outage() && !finished {
+            record.unfinished = Some(run.clone());
         }
         Some((before, record))
     }
@@ -278,8 +350,8 @@ impl Engine<'_> {
     /// Writes the newest record on the nodes that do not have it yet. No service waits for them.
     pub(super) fn share_record(&mut self) -> EngineResult {
         let Some((record, mut results)) = self.peers.unshared_record.take() else { return Ok(()) };
-        let is_other = |n: &&String| *n != "here" && !results.iter().any(|(first, _)| first == *n);
-        let others = self.locks.owned.iter().filter(is_other).cloned().collect();
+        let mut others = self.record_keepers();
+        others.retain(|node| results.iter().all(|(first, _)| first != node));
         results.extend(self.write_on_nodes(others, &record));
         let (mut written, mut missed) = (Vec::new(), Vec::new());
         for (node, result) in results {
@@ -287,6 +359,11 @@ impl Engine<'_> {
                 Ok(()) => written.push(node),
                 Err(why) => missed.push((node, why)),
             }
+        }
+        let mut record = record;
+        if record.unfinished.as_ref() == Some(&self.state.run) {
+            // The run itself tells what becomes of its steps.
+            record.debts.retain(|debt| debt.run != self.state.run || debt.owes == DebtKind::Deactivation);
         }
         self.record(Event::Registered { register: record, nodes: written, missed })
     }

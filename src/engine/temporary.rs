@@ -1,10 +1,13 @@
 //! Temporary changes: those that last only for the run, such as a silenced alert.
 //!
-//! Invariant: when an invocation ends, every temporary change is undone, however it ends. After a
-//! crash, `resume` and `rollback` do it.
+//! Invariant: a temporary change is pending clean-up from before its command until its undo has succeeded. So it is not
+//! forgotten, however the run ends.
+//! Invariant: when an invocation ends, every temporary change is undone whose command has ended. After a crash, `resume` and
+//! `rollback` do it.
 //! Invariant: a resumed run makes the change again.
 
 use super::{Engine, EngineResult, Halt};
+use crate::node_client::ClaimStatus;
 use crate::plan::Step;
 use crate::records::event::{Event, Outcome};
 use crate::signal::StopRequest;
@@ -29,20 +32,31 @@ impl<'a> Engine<'a> {
 
     fn undo_temporary(&mut self, step: &Step) -> EngineResult {
         let node = self.state.steps.get(&step.instance).map(|s| s.node.clone()).unwrap_or_default();
+        if self.plan.lost_node() == Some(&node) {
+            return Err(Halt::NotReady(format!("{node} is treated as lost")));
+        }
         self.greet(&node)?.map_err(|why| Halt::NotReady(format!("cannot reach {node}: {why}")))?;
+        self.lock(&node)?;
+        // An undo before the end of the command would find nothing to do.
+        let open = self.locks.open_commands().iter().find(|command| command.claim.step == step.instance);
+        if let Some(claim) = open.map(|command| command.claim.clone()) {
+            match self.client.claim_status(&node, &claim) {
+                Ok(ClaimStatus::Running) => return Err(Halt::Stopped("its command still runs".into())),
+                Ok(_) => self.locks.remove_ended(&claim),
+                Err(unreachable) => return Err(Halt::NotReady(format!("cannot reach {node}: {}", unreachable.why()))),
+            }
+        }
         self.undo_step(step)
     }
 
-    /// The temporary changes that no later step has reversed, the last one first.
-    fn temporary_changes(&self) -> Vec<&'a Step> {
-        let plan = self.plan;
-        if !plan.steps().any(|s| s.temporary) {
-            return Vec::new();
-        }
-        let reversed = super::reversed_steps(plan, &self.state);
-        let is_open = |s: &&Step| s.temporary && !reversed.contains(&s.instance);
+    /// The temporary changes that are in place, the last one first.
+    pub(super) fn temporary_changes(&self) -> Vec<&'a Step> {
         let mut steps = self.steps_to_undo();
-        steps.retain(is_open);
+        steps.retain(|step| step.temporary);
+        if !steps.is_empty() {
+            let ended = self.history().ended_steps();
+            steps.retain(|step| !ended.contains(&step.instance));
+        }
         steps
     }
 

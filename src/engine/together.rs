@@ -7,8 +7,9 @@
 //!
 //! A run that ends in between is resumed like any other: it asks each node for the end of its command.
 
+use super::answers::{Freshness, Subject};
 use super::attempt::{Attempt, AttemptEnd};
-use super::gate::{GateState, MAX_ANSWER_AGE};
+use super::gate::GateState;
 use super::{Engine, EngineResult, LookResult};
 use crate::node_client::{StartResult, StepStart};
 use crate::plan::{Change, Look, LookAnswer, LookPurpose, Step, StepKind};
@@ -29,14 +30,10 @@ pub(super) struct Together {
     /// When they were started: by the clock, and in working time.
     at: Duration,
     working_time: Duration,
-    /// Answers from before the start, with their time. They tell why a node is left out.
-    answers: Vec<(String, LookPurpose, Duration, LookResult)>,
     /// Steps whose turn was together with another one.
     finished: BTreeSet<String>,
     /// The run ends as soon as all results are known. Until then nothing is started or asked.
     stopping: bool,
-    /// A command may still be running, although its end was awaited.
-    left_running: bool,
 }
 
 impl Together {
@@ -63,17 +60,6 @@ impl Together {
     /// Keeps the attempt of a chained change until its turn.
     pub(super) fn keep_for_turn(&mut self, step: &Step, attempt: Attempt, since: Duration) {
         self.ended.insert(step.instance.clone(), (attempt, since));
-    }
-    /// Whether any command may still be running. `last`: whether the last one may.
-    pub(super) fn may_be_running(&mut self, last: bool) -> bool {
-        self.left_running |= last && !self.started.is_empty();
-        last || self.left_running || !self.started.is_empty()
-    }
-    /// Returns the answer to a look from before the start, once.
-    pub(super) fn take_answer(&mut self, step: &Step, purpose: LookPurpose, now: Duration) -> Option<LookResult> {
-        let position = self.answers.iter().position(|(of, what, ..)| *of == step.instance && *what == purpose)?;
-        let (_, _, at, result) = self.answers.swap_remove(position);
-        (now.saturating_sub(at) < MAX_ANSWER_AGE).then_some(result)
     }
 }
 
@@ -144,34 +130,31 @@ impl<'a> Engine<'a> {
         self.keep_true(&mut candidates, LookPurpose::Before)?;
         self.stop_if_interrupted()?;
         if candidates.len() < 2 {
-            let now = self.clock.now();
-            let answers = candidates.into_iter().filter_map(|c| Some((c.step.instance.clone(), c.before?)));
-            self.together.answers.extend(answers.map(|(step, result)| (step, LookPurpose::Before, now, result)));
+            for Candidate { step, node, before, .. } in candidates {
+                before.into_iter().for_each(|result| self.keep_answer(step, &node, LookPurpose::Before, result));
+            }
             return Ok(Vec::new());
         }
-        if let Some(exclusive) = candidates.iter().find(|c| c.step.exclusive) {
-            self.before_exclusive_change(&exclusive.node)?;
-        }
-        self.ensure_all_locked("")?;
+        let changes: Vec<(&Step, &str)> = candidates.iter().map(|c| (c.step, c.node.as_str())).collect();
+        let permit = self.permit(&changes)?;
         let (mut started, mut starts) = (Vec::new(), Vec::<StepStart>::new());
         self.with_one_write(|engine| {
             for Candidate { offset, step, change, node, before } in candidates {
                 let before = before.map(|result| (result.output, result.answer));
                 // Its own turn tells why it cannot be run.
-                let Ok((claim, sent)) = engine.record_intent(step, change, &node, before)? else { continue };
+                let Ok(start) = engine.record_intent(step, change, &node, before)? else { continue };
                 if !starts.iter().any(|start| start.node == node) {
                     engine.look_ahead_of_changes(&[step], &node);
                 } else {
                     engine.together.in_other_session.insert(step.instance.clone());
                 }
                 started.push((offset, step));
-                starts.push(StepStart { node, claim, sent });
+                starts.push(start);
             }
             Ok(())
         })?;
-        self.locks.keep = true;
         (self.together.at, self.together.working_time) = (self.clock.now(), self.working_time());
-        let results = self.client.start_all(&starts);
+        let results = self.launch(permit, &starts)?;
         let instances = started.iter().map(|(_, step)| step.instance.clone());
         self.together.started = instances.zip(results).collect();
         Ok(started)
@@ -221,11 +204,12 @@ impl<'a> Engine<'a> {
     /// Whether nothing is special about this step. Otherwise it has a turn of its own.
     pub(super) fn can_start(&self, step: &Step, change: &Change, node: &str) -> bool {
         let reads_others = |part: &StdinPart| matches!(part, StdinPart::Output { .. });
+        let is_answered = |purpose| self.knows(Subject::BeforeTurn(step.instance.clone(), purpose), Freshness::Any);
         self.position.gate == GateState::Passed
             && self.locks.requested.contains(node)
             && self.state.steps.get(&step.instance).is_none_or(|s| s.intents.is_empty() && s.outcome.is_none())
             && !self.position.skipped.contains(&step.instance)
-            && !self.together.answers.iter().any(|(of, ..)| *of == step.instance)
+            && ![LookPurpose::When, LookPurpose::Before].into_iter().any(is_answered)
             && !change.tty
             && self.implying_step(step).is_none()
             && self.fenced_node(step).is_none()
@@ -241,14 +225,13 @@ impl<'a> Engine<'a> {
             candidates.iter().filter_map(|c| Some(self.look_request(c.step, &c.node, c.look(purpose)?, purpose)));
         let requests = requests.collect();
         let mut results = self.look_all(requests)?.into_iter();
-        let now = self.clock.now();
         for mut candidate in std::mem::take(candidates) {
             if candidate.look(purpose).is_some() {
                 let result = results.next().expect("each look has a result");
                 if result.answer != needed {
                     // An undecided answer is asked for again.
                     if matches!(result.answer, LookAnswer::Yes | LookAnswer::No) {
-                        self.together.answers.push((candidate.step.instance.clone(), purpose, now, result));
+                        self.keep_answer(candidate.step, &candidate.node, purpose, result);
                     }
                     continue;
                 }
@@ -257,6 +240,15 @@ impl<'a> Engine<'a> {
             candidates.push(candidate);
         }
         Ok(())
+    }
+
+    /// Keeps the answer that tells at its turn why a step was not started with the others.
+    fn keep_answer(&mut self, step: &Step, node: &str, purpose: LookPurpose, result: LookResult) {
+        self.answers.put(
+            Subject::BeforeTurn(step.instance.clone(), purpose),
+            vec![(node.into(), result)],
+            self.clock.now(),
+        );
     }
 
     /// Follows a command that was started together with others.

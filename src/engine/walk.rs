@@ -1,5 +1,6 @@
 //! Walks a plan: prepares the nodes, runs stage after stage, and makes the final checks.
 
+use super::answers::{Freshness, Subject};
 use super::gate::GateState;
 use super::{Engine, EngineResult, Halt, RunResult};
 use crate::plan::{Gate, LookPurpose, Stage, Step};
@@ -20,7 +21,10 @@ impl Engine<'_> {
             result = self.switch_to_unplanned(why).and_then(|()| self.walk());
         }
         let halt = match result {
-            Err(Halt::Undo) => self.roll_back_steps().err(),
+            Err(Halt::Undo) => {
+                self.is_rollback = true;
+                self.roll_back_steps().err()
+            }
             other => other.err(),
         };
         self.finish_run(halt)
@@ -29,6 +33,7 @@ impl Engine<'_> {
     /// Undoes what this run changed, the last change first.
     pub fn roll_back(mut self) -> RunResult {
         self.client.limit_wait(&self.options.attest, self.options.probe);
+        self.is_rollback = true;
         let halt = self.prepare_rollback().and_then(|()| self.roll_back_steps()).err();
         self.finish_run(halt)
     }
@@ -72,6 +77,7 @@ impl Engine<'_> {
             self.walk_stage(n)?;
         }
         self.recheck_changes()?;
+        self.prove_peers_at_end()?;
         self.prove_target_state()
     }
 
@@ -80,7 +86,9 @@ impl Engine<'_> {
         let stage = &plan.stages[n];
         let first: usize = plan.stages[..n].iter().map(|s| s.steps.len()).sum();
         self.position.step_number = first as u32;
-        if self.state.skipped_stages.contains_key(&stage.id) && self.has_later_stage_started(n) {
+        let is_skipped =
+            self.state.skipped_stages.contains_key(&stage.id) && !self.position.repeated.contains(&stage.id);
+        if is_skipped && self.has_later_stage_started(n) {
             return Ok(());
         }
         let is_pending: Vec<bool> =
@@ -117,7 +125,7 @@ impl Engine<'_> {
                 match self.skip_reason(step)? {
                     Some(outcome) => self.skip_step(step, outcome)?,
                     None => {
-                        if !self.position.early.final_results.contains_key(&step.instance) {
+                        if !self.knows(Subject::Early(step.instance.clone()), Freshness::Any) {
                             self.look_ahead_from(&step.place, i + 1, 0);
                         }
                         self.check(step)?

@@ -10,7 +10,7 @@ use super::history::Happening;
 use crate::engine::Clock;
 use crate::node_client::{
     ClaimStatus, Greeting, LockResult, LookCall, LookReply, NextLook, NodeClient, PreparedCommand, ProbeRound, Refusal,
-    RoundRequest, StartResult, StepProgress, Unreachable,
+    RoundRequest, StartResult, StepProgress, StepStart, Unreachable,
 };
 use crate::records::claim::Claim;
 use crate::records::event::SilentNode;
@@ -50,6 +50,7 @@ struct Session {
 struct Process {
     sessions: RefCell<BTreeMap<String, Session>>,
     is_killed: Cell<bool>,
+    is_sending: Cell<bool>,
     signal: Cell<Option<StopRequest>>,
 }
 
@@ -80,7 +81,7 @@ impl Client {
 
     /// Gives faults their turn. Call it for each record and each question, too.
     pub fn tick(&self) {
-        if self.is_killed() {
+        if self.is_killed() || self.process.is_sending.get() {
             return;
         }
         let mut cluster = self.model.write();
@@ -318,12 +319,24 @@ impl NodeClient for Client {
             if cluster.machine(node).lock.as_ref().is_none_or(|lock| lock.invocation != client.invocation) {
                 return StartResult::Refused(Refusal::LockTaken("the lock was taken over".into()));
             }
+            if claim.boot != format!("boot {}", cluster.machine(node).boot) {
+                return StartResult::Refused(Refusal::Other("the node was rebooted since the run began".into()));
+            }
             let command = (cluster.reader)(sent);
             cluster.begin(client.invocation, node, claim, command);
             client.send_next_looks(node);
             StartResult::Running
         };
         self.request(node, start).unwrap_or_else(|unreachable| StartResult::Lost(unreachable.why()))
+    }
+
+    /// They are sent at the same time, so no fault comes between them.
+    fn start_all(&mut self, steps: &[StepStart]) -> Vec<StartResult> {
+        self.process.is_sending.set(true);
+        let results = steps.iter().map(|step| self.start(&step.node, &step.claim, &step.sent)).collect();
+        self.process.is_sending.set(false);
+        self.tick();
+        results
     }
 
     fn stage_script(&mut self, _node: &str, _claim: &Claim, _sent: &PreparedCommand) -> Result<String, Refusal> {

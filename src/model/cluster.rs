@@ -1,7 +1,7 @@
 //! The state of the model: machines, running commands and time.
 
 use super::command::{Command, Effect, Facts, Reader};
-use super::fault::{Behaviour, Device, Fault, Moment};
+use super::fault::{Behaviour, Callback, Device, Fault, Moment};
 use super::history::{Cause, Entry, Happening};
 use crate::node_client::ClaimStatus;
 use crate::records::claim::Claim;
@@ -84,7 +84,7 @@ pub struct Cluster {
     pub(super) jobs: Vec<Job>,
     pub(super) timers: Vec<(Duration, Fault)>,
     /// Calls whose moment has come. They need the model, so they run outside of it.
-    pub(super) calls: Vec<Rc<dyn Fn(&Model)>>,
+    pub(super) calls: Vec<Callback>,
     pub(super) moment: Moment,
     pub(super) clock_error: Duration,
     /// Faults of the hawiz process that makes the current request.

@@ -15,6 +15,8 @@ pub struct Moment {
     pub requests: usize,
 }
 
+pub type Callback = Rc<dyn Fn(&Model)>;
+
 /// How a command goes wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behaviour {
@@ -61,7 +63,7 @@ pub enum Fault {
     /// The other fault happens after this time.
     After(Duration, Box<Fault>),
     /// Something that the model's user does, such as a run of a second operator.
-    Call(&'static str, Rc<dyn Fn(&Model)>),
+    Call(&'static str, Callback),
 }
 
 impl fmt::Display for Fault {

@@ -16,5 +16,5 @@ mod history;
 pub use client::Client;
 pub use cluster::{Cluster, Link, Lock, Machine, Model};
 pub use command::{Command, Effect, Facts, Reader};
-pub use fault::{Behaviour, Device, Fault, Moment};
+pub use fault::{Behaviour, Callback, Device, Fault, Moment};
 pub use history::{Cause, Entry, Happening};

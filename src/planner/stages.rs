@@ -108,6 +108,8 @@ impl Planner<'_> {
             return None;
         }
         let of = cast.target.clone().filter(|_| cast.failover);
+        let is_known = |procedure: &String| ["activate", "deactivate", "fence"].contains(&procedure.as_str());
+        let is_between = of.is_some() && !cast.within.iter().any(is_known);
         let owner = stage.owner.clone();
         let ((when, when_on), (done, done_on)) = (when.unzip(), done.unzip());
         if let (Some(one), Some(other), Some(def)) = (&when_on, &done_on, stage.done.as_ref().or(stage.when.as_ref()))
@@ -117,8 +119,16 @@ impl Planner<'_> {
                 Some("say `on` in the stage that `use`s it".into());
         }
         let when_on = when_on.or(done_on);
-        let mut made =
-            plan::Stage { about, owner, when, when_on, done, of, ..plan::Stage::new(id, title, gate, steps) };
+        let mut made = plan::Stage {
+            about,
+            owner,
+            when,
+            when_on,
+            done,
+            of,
+            is_between,
+            ..plan::Stage::new(id, title, gate, steps)
+        };
         made.decisions = self.close_stage_decisions(Some((proc, stage)), &made, cast);
         Some(made)
     }

@@ -155,7 +155,7 @@ impl PreparedRun {
         screen.borrow_mut().notifier = notifier;
         screen.borrow_mut().views.begin(&self.plan, &[]);
         let recorder = Recorder { journal, screen, actor, service: ServiceClock::new(&self.plan) };
-        ActiveRun { prepared: self, recorder, answers, options, state: RunState::default() }
+        ActiveRun { prepared: self, recorder, answers, options, state: RunState::default(), first_plan: None }
     }
 }
 
@@ -166,6 +166,8 @@ pub(crate) struct ActiveRun {
     answers: AnswersFile,
     options: RunOptions,
     state: RunState,
+    /// The plan with which a failover has begun that became unplanned in an earlier process.
+    first_plan: Option<Plan>,
 }
 
 impl ActiveRun {
@@ -194,6 +196,14 @@ impl ActiveRun {
         self.state = state;
     }
 
+    /// Names the plan that the run has abandoned. Its changes may have to be undone.
+    pub fn set_first_plan(&mut self, mut plan: Plan) {
+        if let Some(failover) = &mut plan.failover {
+            failover.instead = Some(Box::new(Plan::clone(&self.prepared.plan)));
+        }
+        self.first_plan = Some(plan);
+    }
+
     /// Runs the engine. The process works in `/` from here on, so that it keeps no file system busy that
     /// a step has to unmount.
     pub fn execute(mut self, direction: Direction) -> RunResult {
@@ -206,7 +216,7 @@ impl ActiveRun {
         let answers = for_plan(self.answers, &plan);
         let mut prompter = PreparedAnswers { answers, yes: prepared.answer.yes, person };
         let engine = Engine::new(EngineParts {
-            plan: &plan,
+            plan: self.first_plan.as_ref().unwrap_or(&plan),
             state: self.state,
             client: &mut prepared.fleet,
             prompter: &mut prompter,

@@ -126,7 +126,9 @@ impl NodeSession {
         if let Some(link) = &mut self.link {
             link.ahead.was_true = reply.code.is_some_and(|code| look.final_codes.first() == Some(&code));
             // Only waiting shows that the next check began later: an answer that was there already may be old.
-            link.ahead.since = link.ahead.since.map(|since| since + now().saturating_sub(asked_at));
+            // A wait that is longer than the node's own may have been a suspend of this machine.
+            let waited = now().saturating_sub(asked_at).min(look.repeat_for);
+            link.ahead.since = link.ahead.since.map(|since| since + waited);
         }
         Some(reply)
     }

@@ -147,8 +147,12 @@ impl NodeSession {
         if let Some(other) = self.other_that_follows(claim) {
             return other.poll(claim, wait);
         }
+        let until = now() + wait;
         let progress = self.read_progress(claim, wait);
-        self.step_read = now();
+        // Only silence shows that the step had not ended. Output may have waited while hawiz was suspended.
+        if progress == StepProgress::Quiet {
+            self.step_read = now().min(until);
+        }
         progress
     }
 

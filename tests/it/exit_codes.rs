@@ -495,8 +495,8 @@ fn what_a_later_step_took_back_is_not_expected_to_be_so_when_the_run_is_resumed(
     let broken = fails(3, "undo.none = \"nothing\"");
     let cluster = one_node_cluster(&[&step("Stop", ""), &start(""), &broken]);
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
-    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("`Stop` was true on a, but is no longer");
-    assert_eq!(cluster.trace("a"), ["stop", "start", "fails"]);
+    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("exit 3");
+    assert_eq!(cluster.trace("a"), ["stop", "start", "fails", "fails"], "the opposite check shows what `Start` ends");
 
     let cluster = one_node_cluster(&[&step("Stop", ""), &start("reverses = \"go/stop\""), &broken]);
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
@@ -657,7 +657,8 @@ fn the_commands_that_a_stuck_rollback_leaves_do_what_is_left_when_they_are_typed
              test \"$OWNER\" = me -a -e \"$w/mended\""
         ),
     ];
-    assert_eq!(next, wanted);
+    assert_eq!(next[..3], wanted);
+    assert!(next[3].starts_with("after them, or to try again:  hawiz rollback "), "{next:?}");
     assert_eq!(read("w/a/kind"), "new me\n");
     let typed = |line: &str| line.split_once(":  ").expect("a command").1.to_string();
     let script = format!("{}\n{}\n", typed(next[1]), typed(next[2]));

@@ -196,7 +196,9 @@ fn an_agent_is_told_the_action_and_the_options_and_the_secret_goes_nowhere_else(
     let sent = std::fs::read_to_string(cluster.dir.join("fenced")).expect("the agent was called");
     assert_eq!(
         sent,
-        ["status", "off", "status", "status"].map(|a| format!("action={a} plug=1 password=open-sesame \n")).concat()
+        ["status", "off", "status", "status", "status"]
+            .map(|a| format!("action={a} plug=1 password=open-sesame \n"))
+            .concat()
     );
     assert!(!format!("{}{}", ended.out, ended.err).contains("open-sesame"));
     for (path, content) in cluster.snapshot("here").into_iter().chain(cluster.snapshot("state")) {

@@ -15,6 +15,7 @@ mod boot_guard; // the ownership record and the boot guard
 mod catalog; // the texts of the catalogue's operations
 mod catalog_run; // these texts, run
 mod chain; // changes without checks between them, and steps that they imply
+mod combined_faults;
 mod copy; // a file of another node
 mod crash; // SIGKILL at any time, then `resume`
 mod decisions; // what the digests in answers files cover

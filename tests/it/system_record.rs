@@ -129,14 +129,14 @@ fn every_node_knows_who_was_made_active_and_by_which_run() {
     let cluster = cluster();
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
     for node in ["a", "b"] {
-        assert_eq!(register(&cluster, node), ["epoch 1", "active a", "run RUN0"], "{node}");
+        assert_eq!(register(&cluster, node), ["epoch 2", "active a", "run RUN0"], "{node}");
     }
     let status = cluster.hawiz(&["status"]).exits_with(0);
     let user = record_author(&cluster).split(',').next().expect("a name").to_string();
     assert!(status.out.starts_with("✓ a is active since ") && status.out.contains(&user), "{}", status.out);
     cluster.hawiz(&["deactivate", "--on", "a", "--yes"]).exits_with(0);
     for node in ["a", "b"] {
-        assert_eq!(register(&cluster, node), ["epoch 2", "active ", "run RUN1"], "{node}");
+        assert_eq!(register(&cluster, node), ["epoch 3", "active ", "run RUN1"], "{node}");
     }
     assert_eq!(state(&cluster, 4), "no-active-node -");
 }
@@ -161,7 +161,7 @@ fn it_is_written_before_the_node_is_given_what_only_one_may_have() {
     // It goes on where it stopped when that was mended.
     std::fs::remove_dir(cluster.dir.join("state/a/system.playbook.new")).expect("our own folder");
     cluster.hawiz(&["resume", "--yes"]).exits_with(0);
-    assert_eq!(register(&cluster, "b"), ["epoch 1", "active a", "run RUN0"]);
+    assert_eq!(register(&cluster, "b"), ["epoch 3", "active a", "run RUN0"]);
     assert_eq!(cluster.trace("a"), ["count", "blind", "active"]);
 }
 
@@ -181,7 +181,7 @@ fn the_deactivation_of_an_attested_node_remains_pending_until_it_is_settled() {
         "debt a | fragile/go/breaks@a | RUN2 | `Breaks` failed: exit 3",
     ];
     assert_eq!(register(&cluster, "a"), owed);
-    assert_eq!(register(&cluster, "b"), ["epoch 2", "active ", "run RUN1"]);
+    assert_eq!(register(&cluster, "b"), ["epoch 3", "active ", "run RUN1"]);
     // The other node is still away: it stays owed, whoever asks.
     assert_eq!(cluster.hawiz(&["status"]).code, Some(7));
     cluster
@@ -261,7 +261,7 @@ fn a_rollback_withdraws_its_system_record() {
     let cluster = cluster();
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
     cluster.hawiz(&["rollback", "--yes"]).exits_with(9);
-    assert_eq!(register(&cluster, "a"), ["epoch 2", "active ", "run RUN0"]);
+    assert_eq!(register(&cluster, "a"), ["epoch 3", "active ", "run RUN0"]);
 }
 
 #[test]

@@ -45,6 +45,9 @@ const PLAIN: [&str; 31] = [
     "set",
 ];
 
+/// Arguments that many unrelated commands have.
+const COMMON: [&str; 7] = ["on", "off", "up", "down", "/dev/null", "$node", "$target"];
+
 /// The catalogue operation of a step. A manual step has none.
 fn operation(step: &Step) -> Operation {
     match &step.what {
@@ -119,6 +122,33 @@ impl Plan {
         let is_below =
             |a: &str, b: &str| a.starts_with('/') && b.strip_prefix(a).is_some_and(|rest| rest.starts_with('/'));
         names.iter().any(|n| before.contains(n) || before.iter().any(|b| is_below(b, n) || is_below(n, b)))
+    }
+
+    /// Whether two steps clearly work on the same object. Of a script only its own text counts, and there only what
+    /// has a directory in it, and the last argument of each command.
+    pub fn share_object(&self, one: &Step, other: &Step) -> bool {
+        let objects = |step: &Step| -> BTreeSet<String> {
+            let StepKind::Change(change) = &step.what else { return BTreeSet::new() };
+            if !change.kind.is_script() {
+                return self.names(step);
+            }
+            let text = change.run.text.to_display();
+            let of_command = |command: &str| {
+                let (_program, arguments) = command.trim_start().split_once(' ').unwrap_or_default();
+                let arguments: Vec<&str> = split(arguments).collect();
+                let paths = arguments.iter().filter(|word| word.contains('/'));
+                paths.chain(arguments.last()).map(|word| word.to_string()).collect::<Vec<_>>()
+            };
+            let is_object = |word: &String| {
+                let is_number = word.chars().all(|c| c.is_ascii_digit());
+                !is_number
+                    && !word.starts_with('-')
+                    && !PLAIN.contains(&word.as_str())
+                    && !COMMON.contains(&word.as_str())
+            };
+            text.split([';', '\n', '|', '&']).flat_map(of_command).filter(is_object).collect()
+        };
+        !objects(one).is_disjoint(&objects(other))
     }
 
     /// Whether a later step reverses an earlier one, by the kinds of both.

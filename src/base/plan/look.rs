@@ -74,6 +74,11 @@ impl Look {
         self.raw_answer(raw)
     }
 
+    /// Whether the two are true in exactly the other case.
+    pub fn is_opposite_of(&self, other: &Look) -> bool {
+        self.not != other.not && self.command == other.command
+    }
+
     /// Converts between the command's own answer and the answer after `not`.
     pub fn raw_answer(&self, answer: LookAnswer) -> LookAnswer {
         match (self.not, answer) {

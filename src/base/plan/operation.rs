@@ -56,6 +56,13 @@ impl Operation {
     pub fn starts_service(&self) -> bool {
         self.0 == "service-start"
     }
+    pub fn is_copy(&self) -> bool {
+        self.0 == "copy"
+    }
+    /// Stops or removes something, so that checks that need it fail.
+    pub fn takes_away(&self) -> bool {
+        self.releases_resource() || self.0 == "service-stop"
+    }
     /// Takes something from a node that only one node may have. Its undo makes the node active again.
     pub fn releases_resource(&self) -> bool {
         self.is_one_of(&["ip-del", "umount", "resource-stop"])

@@ -26,6 +26,9 @@ pub struct Stage {
     /// `failover`: the node that the stage belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
+    /// `failover`: the stage is no part of `activate`, `deactivate` or `fence`, although it belongs to a node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_between: bool,
     pub steps: Vec<Step>,
     /// Covers the commands of this stage, to the byte. Older answers files name it.
     pub digest: String,
@@ -56,6 +59,7 @@ impl Stage {
             when_on: None,
             done: None,
             of: None,
+            is_between: false,
             steps,
             digest: String::new(),
             decisions: String::new(),

@@ -174,6 +174,15 @@ impl Step {
         }
     }
 
+    /// The check that tells whether a change is done.
+    pub fn done(&self) -> Option<&Look> {
+        match &self.what {
+            StepKind::Change(c) => c.done.as_ref(),
+            StepKind::Manual(m) => m.done.as_ref(),
+            StepKind::Check(_) => None,
+        }
+    }
+
     /// The undo of the step; `None` for a check.
     pub fn undo(&self) -> Option<&Undo> {
         match &self.what {

@@ -5,7 +5,7 @@
 //! Invariant: `apply` accepts every event and has no side effects. The same journal always gives
 //! the same state.
 
-use crate::plan::{LookAnswer, Stage};
+use crate::plan::{LookAnswer, LookPurpose, Stage};
 use crate::records::claim::Claim;
 use crate::records::event::{AnsweredBy, Event, Outcome, Record, Verdict};
 use crate::shell::{Value, Word};
@@ -49,6 +49,11 @@ pub fn notes(tail: &str) -> impl Iterator<Item = &str> {
     tail.lines().filter(|line| line.starts_with("note:"))
 }
 
+/// The name of a check of `inactive`, without its node.
+pub fn check_name(instance: &str, node: &str) -> String {
+    instance.replacen(&format!("@{node}"), "", 1)
+}
+
 /// Whether a failed attempt may have changed something, by its exit code: it reported success, or a
 /// signal ended it.
 pub fn halfway(code: i32) -> bool {
@@ -70,6 +75,12 @@ pub struct StepState {
     pub halfway: bool,
     /// The change's own guard refused the last attempt, which changed nothing.
     pub refused: bool,
+    /// It was done, found done or not needed at some time, whatever its outcome is now.
+    pub has_succeeded: bool,
+    /// A rollback has seen the change by its check.
+    pub was_seen_by_rollback: bool,
+    /// The boot of its node at that time.
+    pub boot: Option<String>,
 }
 
 impl StepState {
@@ -164,6 +175,10 @@ pub struct RunState {
     /// Answers for stages that have not begun, by stage.
     pub early_answers: BTreeMap<String, EarlyAnswer>,
     pub skipped_stages: BTreeMap<String, String>,
+    /// Those of them that were skipped as already done.
+    pub done_stages: BTreeSet<String>,
+    /// The checks of `inactive` that were false before the first change ([`check_name`]). An active node has these signs.
+    pub active_signs: BTreeSet<String>,
     /// Nodes that this run has locked.
     pub locked: BTreeSet<String>,
     /// Captures, roles, and the choices of `one of`.
@@ -225,8 +240,21 @@ impl RunState {
                 let (answer, by, digest, results) = (answer.clone(), by.clone(), digest.clone(), results.clone());
                 self.early_answers.insert(stage.clone(), EarlyAnswer { answer, by, digest, results });
             }
-            Event::StageSkipped { stage, reason, .. } => {
+            Event::StageSkipped { stage, reason, already, .. } => {
                 self.skipped_stages.insert(stage.clone(), reason.clone());
+                self.done_stages.extend(already.then(|| stage.clone()));
+            }
+            Event::StageStarted { stage, .. } => {
+                self.skipped_stages.remove(stage);
+                self.done_stages.remove(stage);
+            }
+            Event::Looked(look) => {
+                if let Some(s) = self.steps.get_mut(&look.step).filter(|_| self.undoing) {
+                    s.was_seen_by_rollback |= look.purpose == LookPurpose::Undone && look.answer == LookAnswer::Yes;
+                }
+                if look.purpose == LookPurpose::Proof && look.answer == LookAnswer::No && !self.has_changed_anything() {
+                    self.active_signs.insert(check_name(&look.step, &look.node));
+                }
             }
             Event::Captured { key, value, named } => {
                 self.values.insert(key.clone(), value.clone());
@@ -253,6 +281,9 @@ impl RunState {
                 s.title.clone_from(title);
                 s.node.clone_from(node);
                 s.finish(outcome, *attempts);
+                if matches!(outcome, Outcome::Done | Outcome::Already | Outcome::Skipped(_)) {
+                    (s.has_succeeded, s.boot) = (true, self.seen.get(node).map(|(_, boot)| boot.clone()));
+                }
             }
             Event::UndoIntent { step, node, attempt, claim, .. } => {
                 let s = self.steps.entry(step.clone()).or_default();
@@ -273,8 +304,6 @@ impl RunState {
             | Event::Waiting { .. }
             | Event::NodeHeld { .. }
             | Event::ProofTaken { .. }
-            | Event::StageStarted { .. }
-            | Event::Looked(_)
             | Event::GateAsked { .. }
             | Event::StepStarted { .. }
             | Event::Output { .. }
@@ -310,6 +339,11 @@ impl RunState {
         if let Some(i) = self.steps.get_mut(instance).and_then(|s| s.intents.last_mut()) {
             (i.started, i.ended) = (false, true);
         }
+    }
+    /// Whether the node of a step has booted since the step has succeeded.
+    pub fn was_rebooted_since(&self, instance: &str) -> bool {
+        let boots = self.steps.get(instance).and_then(|s| Some((s.boot.as_ref()?, &self.seen.get(&s.node)?.1)));
+        boots.is_some_and(|(then, now)| then != now)
     }
     /// Whether some changes of this run are still in place.
     pub fn changed_still(&self) -> bool {

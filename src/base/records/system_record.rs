@@ -24,7 +24,7 @@ pub enum DebtKind {
     /// data mounted.
     Deactivation,
     /// The instance of a step that was skipped although it was required, that failed and was
-    /// ignored, or whose outcome is unknown.
+    /// ignored, whose outcome is unknown, or that is temporary and still in place.
     Step(String),
 }
 
@@ -92,6 +92,9 @@ pub struct SystemRecord {
     pub run: String,
     pub by: String,
     pub debts: Vec<Debt>,
+    /// The run that has begun to move the service and has not finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub closed: Vec<Closed>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -224,7 +227,7 @@ impl SystemRecord {
 
     /// Whether two records describe the same state, whatever their author and time.
     pub fn has_same_state(&self, other: &SystemRecord) -> bool {
-        (&self.active, &self.debts) == (&other.active, &other.debts)
+        (&self.active, &self.debts, &self.unfinished) == (&other.active, &other.debts, &other.unfinished)
     }
 
     /// The text of a node's file: one key with its values a line; the parts of a debt are separated
@@ -240,6 +243,9 @@ impl SystemRecord {
         ];
         for (key, words) in fields {
             out += &format!("{key} {}\n", in_one_line(words));
+        }
+        if let Some(run) = &self.unfinished {
+            out += &format!("unfinished {}\n", in_one_line(run));
         }
         for Debt { node, owes, run, why } in &self.debts {
             let owes = match owes {
@@ -281,6 +287,7 @@ impl SystemRecord {
                 "since" => record.since = words.into(),
                 "run" => record.run = words.into(),
                 "by" => record.by = words.into(),
+                "unfinished" => record.unfinished = Some(words.into()),
                 "debt" => {
                     let mut parts = words.splitn(4, '\t').map(str::to_string);
                     let (node, owes, run, why) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
@@ -326,6 +333,7 @@ mod tests {
             since: "2026-11-22T03:04:05Z".into(),
             run: "r1".into(),
             by: "root@station".into(),
+            unfinished: Some("r1".into()),
             debts: vec![
                 debt("mn1", DebtKind::Deactivation),
                 debt("mn2", DebtKind::Step("activate/start/dhcpd@mn2[net=a b]".into())),

@@ -111,7 +111,7 @@ struct SiteStatus<'a> {
     unfinished: Option<RunSummary>,
     /// Who works on that run now.
     run_holder: Option<String>,
-    /// See [`partly_active_node`] and [`has_incomplete_primary`].
+    /// See [`partly_active_node`] and [`lacks_a_part`].
     is_partly_active: bool,
     /// When the unfinished run began to take the service from the active node.
     gave_up_at: Option<String>,
@@ -171,14 +171,21 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
     {
         (unfinished, journal) = (None, None);
     }
-    let is_partly_active = has_incomplete_primary(&inspection, plan)
+    // The system record knows a run of another control host that has begun to move the service.
+    let foreign_run = record.as_ref().and_then(|record| record.unfinished.clone()).filter(|_| unfinished.is_none());
+    if let (Some(run), Some(node), true) = (&foreign_run, nodes.first(), locks.is_empty() && stopped_runs.is_empty()) {
+        findings.push(format!("run {run} is not finished"));
+        stopped_runs.push((node.clone(), run.clone()));
+    }
+    let expects_whole = !plan.standby.is_empty() || foreign_run.is_some();
+    let is_partly_active = expects_whole && lacks_a_part(&inspection, plan)
         || journal.as_ref().is_some_and(|(plan, records)| partly_active_node(&inspection, plan, records).is_some());
     let gave_up_at = journal.as_ref().and_then(|(plan, records)| gave_up_at(plan, records));
     let (state, exit) = if plan.exclusive {
         NodesByState::new(&inspection.proof).state(Circumstances {
             partly_active: is_partly_active,
             pending: record.as_ref().is_some_and(|r| !r.debts.is_empty()),
-            unfinished_run: unfinished.is_some(),
+            unfinished_run: unfinished.is_some() || foreign_run.is_some(),
             run_in_progress: run_holder.is_some(),
             standby_missing: redundancy::has_no_standby(&inspection.members)
                 || !redundancy::missing_standbys(&inspection.members).is_empty(),
@@ -262,13 +269,13 @@ fn is_finished_elsewhere(run: &str, own: &[Record], replicas: impl Iterator<Item
     newest.is_some_and(|records| hosts(&records) > hosts(own) && !RunState::from_records(&records).resumable())
 }
 
-/// Whether the active node of a replicated system lacks a part of its role: one of its checks for
-/// *inactive* is true. For example, it has the address, and the boot guard keeps its database down.
-fn has_incomplete_primary(inspection: &Inspection, plan: &Plan) -> bool {
+/// Whether the active node lacks a part of its role: one of its checks for *inactive* is true. For example, it has the
+/// address, and the boot guard keeps its database down.
+fn lacks_a_part(inspection: &Inspection, plan: &Plan) -> bool {
     let active = NodesByState::new(&inspection.proof).active;
     let mut steps = plan.proof.iter().filter(|proof| active == [proof.node.as_str()]).flat_map(|proof| &proof.steps);
     let is_true = |step: &Step| inspection.looks.iter().any(|l| l.step == step.instance && l.answer == LookAnswer::Yes);
-    !plan.standby.is_empty() && steps.any(is_true)
+    steps.any(is_true)
 }
 
 /// The only active node, if an unfinished run has changed just a part of what makes it active.
@@ -304,7 +311,9 @@ impl SiteStatus<'_> {
             }
             ([node], []) if self.is_partly_active => format!("{node} is active only in part: {repair}"),
             ([node], []) => match self.record.as_ref().map_or(0, |r| r.debts.len()) {
-                0 if self.unfinished.is_some() => format!("{node} is active, but a run is not finished: {repair}"),
+                0 if self.state == SystemState::UnfinishedRun || self.unfinished.is_some() => {
+                    format!("{node} is active, but a run is not finished: {repair}")
+                }
                 0 if self.state == SystemState::StandbyMissing => format!("{node} is active, but a standby is missing"),
                 0 => format!("{node} is active"),
                 1 => format!("{node} is active; a clean-up is pending: `hawiz settle`"),
@@ -362,7 +371,8 @@ impl SiteStatus<'_> {
         if !self.plan.exclusive || !is_down {
             return None;
         }
-        let deactivated = || self.record.as_ref().filter(|r| r.active.is_none()).map(|r| r.since.clone());
+        let deactivated =
+            || self.record.as_ref().filter(|r| r.active.is_none() && !r.since.is_empty()).map(|r| r.since.clone());
         self.gave_up_at.clone().or_else(deactivated)
     }
 

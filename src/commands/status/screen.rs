@@ -175,7 +175,7 @@ impl SiteStatus<'_> {
             };
             screen.add(format!("run {} ({procedure}) {how}", run.id));
         }
-        if let Some(record) = self.record.as_ref().filter(|_| style.verbose > 0) {
+        if let Some(record) = self.record.as_ref().filter(|record| style.verbose > 0 && !record.run.is_empty()) {
             screen
                 .add(format!("last change of the active node: run {}, {}, by {}", record.run, record.since, record.by));
         }

@@ -5,7 +5,7 @@
 //! ([`Plan::reactivation`]), so `--yes` answers it exactly if it answers the gate of an activation.
 //! Plans without one need the node's name typed. Answers files use the gate id `rollback`.
 
-use crate::gate::MAX_ANSWER_AGE;
+use crate::answers::MAX_ANSWER_AGE;
 use crate::plan::{Gate, Plan, Procedure, Step, StepKind};
 use crate::question::ROLLBACK_GATE;
 use crate::question::{Answer, Question};
@@ -73,7 +73,9 @@ impl Engine<'_> {
             return Ok(true);
         }
         match (&active, source) {
-            (Some(node), None) => self.prove_peers(false).inspect_err(|_| self.advise_on_active_peers(node))?,
+            (Some(node), None) => {
+                self.prove_peers(false).map(drop).inspect_err(|_| self.advise_on_active_peers(node))?
+            }
             // The target is proven inactive after its changes are undone.
             (Some(_), Some(_)) => self.prove_bystanders()?,
             (None, _) => {}
@@ -164,7 +166,7 @@ impl Engine<'_> {
     fn reprove(&mut self, active: Option<&str>) -> EngineResult {
         match active {
             Some(node) if self.plan.source() == Some(node) => self.prove_bystanders(),
-            Some(_) => self.prove_peers(true),
+            Some(_) => self.prove_peers(true).map(drop),
             None => Ok(()),
         }
     }

@@ -41,12 +41,14 @@ impl<'a> Engine<'a> {
     /// may be down.
     pub(crate) fn prepare_rollback(&mut self) -> EngineResult {
         let mut nodes: Vec<String> = Vec::new();
-        for instance in self.state.steps_to_undo() {
-            let node = &self.state.steps[instance].node;
+        for step in self.steps_to_undo() {
+            let node = &self.state.steps[&step.instance].node;
             if !nodes.contains(node) {
                 nodes.push(node.clone());
             }
         }
+        self.greet_nodes(&nodes)?;
+        nodes.retain(|node| !self.unreachable.contains(node) || self.needs_node(node));
         self.greet_required(&nodes)?;
         // An invocation that was killed may have left locks on the other nodes without recording
         // them. They are released at the end if possible. A lock of another run is left alone.
@@ -72,20 +74,31 @@ impl<'a> Engine<'a> {
     /// The steps to undo, the last change first.
     pub(crate) fn steps_to_undo(&self) -> Vec<&'a Step> {
         let plan = self.plan;
-        self.state.steps_to_undo().iter().filter_map(|i| plan.steps().find(|s| s.instance == **i)).collect()
+        // What was done on a lost node stays, but a temporary change there must not be forgotten.
+        let is_open = |step: &&Step| {
+            step.temporary || self.state.steps.get(&step.instance).is_some_and(|s| plan.lost_node() != Some(&s.node))
+        };
+        let abandoned = || self.abandoned.iter().flat_map(|plan| plan.steps()).filter(is_open);
+        self.state
+            .steps_to_undo()
+            .iter()
+            .filter_map(|i| plan.steps().chain(abandoned()).find(|s| s.instance == **i))
+            .collect()
+    }
+
+    /// Whether a rollback could undo anything now.
+    pub(crate) fn can_undo(&self) -> bool {
+        !self.remaining_undo_commands().is_empty()
     }
 
     pub(crate) fn roll_back_steps(&mut self) -> EngineResult {
-        let plan = self.plan;
         self.finish_open_steps()?;
         let all = self.steps_to_undo();
         if all.is_empty() && self.state.undoing {
             return Ok(());
         }
-        if let Some(node) = plan.lost_node().filter(|_| all.is_empty() && self.state.unplanned.is_some()) {
-            return Err(Halt::Stopped(format!(
-                "what was done on {node} is not undone: this run treats the node as lost"
-            )));
+        if all.is_empty() {
+            self.report_lost_changes()?;
         }
         let ineffective = self.steps_without_effect(&all)?;
         let (steps, source) = self.without(&all, &ineffective);
@@ -98,14 +111,23 @@ impl<'a> Engine<'a> {
         if nothing {
             self.record(Event::Noted { text: "this run has changed nothing: there is nothing to undo".into() })?;
         }
-        let mut running = false;
-        let undone = self.undo_each(&all, &ineffective, source, &mut running);
-        // A later step has ended, but the running one keeps its lock.
-        self.locks.keep |= running;
-        undone?;
+        self.undo_each(&all, &ineffective, source)?;
         self.report_failed_undos(&all)?;
+        self.report_lost_changes()?;
         let doubtful = self.doubtful_steps(&all, &ineffective);
         self.prove_rolled_back(nothing, &doubtful)
+    }
+
+    /// A failover that has become unplanned cannot undo what it did on its source.
+    fn report_lost_changes(&self) -> EngineResult {
+        let is_changed =
+            |node: &&str| self.state.steps.values().any(|step| step.node == *node && step.is_still_changed());
+        match self.plan.lost_node().filter(is_changed) {
+            Some(node) => {
+                Err(Halt::Stopped(format!("what was done on {node} is not undone: this run treats the node as lost")))
+            }
+            None => Ok(()),
+        }
     }
 
     /// The steps that remain without the spared ones, and the source of the failover if one of them
@@ -118,13 +140,7 @@ impl<'a> Engine<'a> {
     }
 
     /// Undoes the steps one by one. A failed undo does not stop the others.
-    fn undo_each(
-        &mut self,
-        steps: &[&Step],
-        ineffective: &[String],
-        source: Option<&str>,
-        running: &mut bool,
-    ) -> EngineResult {
+    fn undo_each(&mut self, steps: &[&Step], ineffective: &[String], source: Option<&str>) -> EngineResult {
         let plan = self.plan;
         let mut handed_back = source.is_none();
         let mut unreachable: BTreeSet<String> = BTreeSet::new();
@@ -137,15 +153,18 @@ impl<'a> Engine<'a> {
             }
             if let Some(source) = source.filter(|from| !handed_back && is_source_step(plan, step, from)) {
                 handed_back = true;
-                self.hand_back(source, steps, ineffective, running)?;
+                self.hand_back(source, steps, ineffective)?;
             }
             let node = self.state.steps.get(&step.instance).map(|s| s.node.clone()).unwrap_or_default();
             if unreachable.contains(&node) {
                 continue;
             }
-            let undone = self.undo_step(step);
-            *running |= self.locks.keep;
-            match undone {
+            let is_absent = self.skip_if_unreachable(step).is_some() || plan.lost_node() == Some(&node);
+            if is_absent && matches!(step.undo(), Some(Undo::Run(_) | Undo::Manual(_))) {
+                self.finish_undo(step, Outcome::UndoFailed(format!("{node} cannot be reached")), String::new())?;
+                continue;
+            }
+            match self.undo_step(step) {
                 // The next rollback of this run learns its end.
                 Err(Halt::Unknown(why)) => {
                     unreachable.insert(node);
@@ -165,10 +184,10 @@ impl<'a> Engine<'a> {
     /// Before the source becomes active again, the target must be inactive. If it is not, a failed
     /// step has started something that its check does not see. Then the undo of that step runs,
     /// too.
-    fn hand_back(&mut self, source: &str, steps: &[&Step], ineffective: &[String], running: &mut bool) -> EngineResult {
+    fn hand_back(&mut self, source: &str, steps: &[&Step], ineffective: &[String]) -> EngineResult {
         let halt = match self.prove_all_except(source) {
             Err(Halt::NotReady(why)) => Halt::NotReady(why),
-            other => return other,
+            other => return other.map(drop),
         };
         let doubtful = self.doubtful_steps(steps, ineffective);
         let doubtful: Vec<&Step> = doubtful.into_iter().filter(|s| !is_source_step(self.plan, s, source)).collect();
@@ -178,11 +197,9 @@ impl<'a> Engine<'a> {
         for step in doubtful {
             let text = format!("{}: it had failed, but its node is not inactive; its undo runs now", self.title(step));
             self.record(Event::Noted { text })?;
-            let undone = self.run_undo(step, Remains::Unclear);
-            *running |= self.locks.keep;
-            undone?;
+            self.run_undo(step, Remains::Unclear)?;
         }
-        self.prove_all_except(source)
+        self.prove_all_except(source).map(drop)
     }
 
     /// Failed steps that were spared because a check of the playbook's own found nothing of them.
@@ -228,7 +245,9 @@ impl<'a> Engine<'a> {
     /// run changed nothing. `doubted`: steps that may have left something active all the same.
     fn prove_rolled_back(&mut self, unchanged: bool, doubtful: &[&Step]) -> EngineResult {
         let plan = self.plan;
-        let Some(proof) = &plan.undone else { return Ok(()) };
+        let Some(proof) = plan.undone.as_ref().filter(|proof| !self.unreachable.contains(&proof.node)) else {
+            return Ok(());
+        };
         let unchanged = unchanged && doubtful.is_empty();
         let (had_it, ran) = self.active_before();
         let was_active = unchanged || had_it;

@@ -45,7 +45,7 @@ impl Engine<'_> {
 
     /// Whether the step was seen to be done.
     fn was_done(&self, step: &Step) -> bool {
-        matches!(self.state.outcome(&step.instance), Some(Outcome::Done))
+        self.state.steps.get(&step.instance).is_some_and(|s| s.has_succeeded && s.started_attempts() > 0)
     }
 
     /// Finds out whether a step has left anything to undo.
@@ -60,10 +60,17 @@ impl Engine<'_> {
         }
         // A playbook's own check may not see everything that its change does. It is trusted only if
         // the change itself reported a failure. It is not trusted after a success, after an exit
-        // code 0 without effect, or after an abort, unless an undo has run since.
+        // code 0 without effect, or after an abort, unless it has seen the change go after an undo.
         let s = self.state.steps.get(&step.instance);
-        let (halfway, undone) = s.map_or((false, false), |s| (s.halfway, s.undo.iter().any(|i| i.ended)));
-        let is_trusted = done.reading == ExitMeaning::Catalog || undone || !(self.was_done(step) || halfway);
+        let halfway = s.is_some_and(|s| s.halfway);
+        let is_by_hand = s.is_some_and(|s| s.undo.iter().any(|undo| undo.ended && undo.claim.is_none()));
+        // A temporary change, such as a login, may be what the check needs.
+        let mut earlier = self.plan.steps().take_while(|other| other.instance != step.instance);
+        let may_be_blind = earlier.any(|other| other.temporary);
+        let has_gone =
+            s.is_some_and(|s| s.was_seen_by_rollback && s.undo.iter().any(|undo| undo.ended)) && !may_be_blind;
+        let is_trusted =
+            done.reading == ExitMeaning::Catalog || is_by_hand || has_gone || !(self.was_done(step) || halfway);
         Ok(if is_trusted { Remains::Nothing } else { Remains::Unclear })
     }
 
@@ -75,6 +82,8 @@ impl Engine<'_> {
             let node = s.node.clone();
             let needs = !matches!(undo_and_check(step), Some((Undo::None(_), _)) | None);
             if needs
+                && self.skip_if_unreachable(step).is_none()
+                && self.plan.lost_node() != Some(&node)
                 && !self.was_done(step)
                 && s.unfinished_undo().is_none()
                 && self.left(step, &node)? == Remains::Nothing
@@ -136,13 +145,27 @@ impl Engine<'_> {
             None => (None, Vec::new()),
         };
         Ok(match result {
-            Some(result) if self.as_before(step, &result) => nothing_to_undo(),
+            Some(result) if failed && self.as_before(step, &result) => nothing_to_undo(),
+            Some(result) if self.as_before(step, &result) => self.judge_vanished_change(step, &why)?,
             Some(result) if failed && result.answer == LookAnswer::No && missing.is_empty() => undecided_undo(&why),
             Some(_) if !missing.is_empty() => {
                 Outcome::UndoFailed(format!("{why}; not as it was before: {} is missing", list_missing(&missing)))
             }
             None if failed && done.is_none() => undecided_undo(&why),
             _ => Outcome::UndoFailed(why),
+        })
+    }
+
+    /// The undo of a change that had succeeded has failed, and its check finds nothing of it. Somebody may have removed it,
+    /// or the check fails for the same reason as the undo. Only an operator can tell.
+    fn judge_vanished_change(&mut self, step: &Step, why: &str) -> EngineResult<Outcome> {
+        let why = format!("{why}; its check finds nothing of the change, but may fail for the same reason");
+        if !self.prompter.is_interactive() {
+            return Ok(Outcome::UndoFailed(format!("{why}. If it is gone, say so in a rollback on a terminal")));
+        }
+        Ok(match self.ask_whether_it_happened(step, &format!("its undo: {why}"))? {
+            Some(true) => Outcome::Undone,
+            Some(false) | None => Outcome::UndoFailed(why),
         })
     }
 

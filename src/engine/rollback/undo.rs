@@ -9,7 +9,7 @@ use super::undo_and_check;
 use crate::attempt::{Attempt, AttemptEnd};
 use crate::change::MAX_RESTARTS;
 use crate::look::LookResult;
-use crate::node_client::ClaimStatus;
+use crate::node_client::{ClaimStatus, StepStart};
 use crate::plan::{Look, LookAnswer, LookPurpose, Procedure, Step, Undo};
 use crate::question::{Answer, Question};
 use crate::records::event::{Event, Outcome, UNRECORDED};
@@ -46,23 +46,26 @@ impl Engine<'_> {
             }
             Undo::None(why) => (Outcome::Skipped(why.clone()), String::new()),
             Undo::Manual(text) => (self.undo_manually(step, &node, text, remains)?, String::new()),
-            Undo::Run(command) => {
-                let belongs_to_source = self.plan.source().is_some_and(|from| is_source_step(self.plan, step, from));
-                let activates = undo_activates(step)
-                    || (step.exclusive && (belongs_to_source || self.plan.procedure == Procedure::Deactivate));
-                if self.plan.exclusive && activates {
-                    self.prove_all_except(&node)?;
+            Undo::Run(command) => match self.undo_attempt(step, &node, command, done)? {
+                Ok(attempt) => {
+                    let tail = attempt.tail();
+                    (self.verify_undo(step, &node, remains, attempt)?, tail)
                 }
-                match self.undo_attempt(step, &node, command, done)? {
-                    Ok(attempt) => {
-                        let tail = attempt.tail();
-                        (self.verify_undo(step, &node, remains, attempt)?, tail)
-                    }
-                    Err(outcome) => (outcome, String::new()),
-                }
-            }
+                Err(outcome) => (outcome, String::new()),
+            },
         };
         self.finish_undo(step, outcome, tail)
+    }
+
+    /// Whether the undo of a step may make its node active again. What the script of a deactivation takes away is not known.
+    fn may_activate(&self, step: &Step) -> bool {
+        let plan = self.plan;
+        let node = self.state.steps.get(&step.instance).map(|s| s.node.as_str());
+        let deactivates = match plan.source() {
+            Some(source) => is_source_step(plan, step, source) && node == Some(source),
+            None => plan.procedure == Procedure::Deactivate && node == plan.target.as_deref(),
+        };
+        undo_activates(step) || deactivates && !step.temporary
     }
 
     /// Runs an undo, or learns the end of one that was running. The inner error: the outcome
@@ -115,9 +118,10 @@ impl Engine<'_> {
         };
         let mut restarts = 0;
         loop {
+            let permit = self.permit_undo(node, self.may_activate(step))?;
             let claim = self.claim(step, node, "#undo");
             self.record_undo_intent(step, node, Some(claim.clone()))?;
-            let attempt = self.execute(step, node, &claim, &sent)?;
+            let attempt = self.execute(step, permit, StepStart { node: node.into(), claim, sent: sent.clone() })?;
             // It never began and never will, so it is started again.
             if !matches!(attempt.end, AttemptEnd::LinkLostBeforeStart(_)) || restarts == MAX_RESTARTS {
                 return Ok(Ok(attempt));
@@ -127,6 +131,8 @@ impl Engine<'_> {
     }
 
     fn undo_manually(&mut self, step: &Step, node: &str, text: &Word, remains: Remains) -> EngineResult<Outcome> {
+        let permit = self.permit_undo(node, self.may_activate(step))?;
+        self.use_permit(permit)?;
         self.record_undo_intent(step, node, None)?;
         let lines: Vec<String> = text.render_with(self.visible_values(step)).lines().map(String::from).collect();
         loop {
@@ -148,7 +154,12 @@ impl Engine<'_> {
 
     /// Interprets the end of an undo: the check of the step must be false now.
     fn verify_undo(&mut self, step: &Step, node: &str, remains: Remains, undo: Attempt) -> EngineResult<Outcome> {
+        let has_check = step.done().is_some();
         Ok(match undo.end {
+            // It has ended before the signal, or the check shows that it has not.
+            AttemptEnd::Aborted(_, ClaimStatus::Done(0)) if has_check => {
+                return self.verify_undo(step, node, remains, Attempt { end: AttemptEnd::Exit(0), ..undo });
+            }
             AttemptEnd::Exit(0) => match undo_and_check(step).and_then(|(_, done)| done) {
                 Some(done) => self.verify_restored(step, node, done, &undo)?,
                 None => Outcome::Undone,

@@ -14,8 +14,7 @@ use crate::{Engine, EngineResult, Halt};
 impl Engine<'_> {
     /// Before anything is undone: ends what may still be running, and finds out what never began.
     pub(super) fn finish_open_steps(&mut self) -> EngineResult {
-        let plan = self.plan;
-        for step in plan.steps() {
+        for step in self.steps_to_undo().into_iter().rev() {
             let Some(s) = self
                 .state
                 .steps
@@ -27,7 +26,8 @@ impl Engine<'_> {
             // An attempt that is recorded as failed has ended, even if hawiz was stopped before the
             // next one.
             let (node, claim) = (s.node.clone(), s.unfinished_attempt().and_then(|i| i.claim.clone()));
-            let Some(claim) = claim else { continue };
+            let is_absent = self.skip_if_unreachable(step).is_some() || self.plan.lost_node() == Some(&node);
+            let Some(claim) = claim.filter(|_| !is_absent) else { continue };
             let title = self.title(step);
             let attempt = self.recover_end(step, &node, Some(&claim), UNRECORDED[1])?;
             match attempt.end {

@@ -121,7 +121,7 @@ stories! {
     };
     a_proof_uses_the_verification_after_the_last_command: handover(true), |s| {
         // Only the verification gets a yes. So the first proof passes, and the one after the next change does not.
-        let answers = [1, 1, 1, 0, 1].map(|code| (code, ""));
+        let answers = [1, 1, 1, 1, 0, 1].map(|code| (code, ""));
         let mut s = s.no_fact("quiet").fact("a: quiet").looks("b: is quiet", &answers);
         s.runbook();
         assert_eq!((count(&s, "intent x"), count(&s, "intent y")), (1, 0));

@@ -308,11 +308,13 @@ stories! {
         s.roll_back_runbook();
         s
     };
-    what_somebody_took_back_already_is_no_failure: three_step_plan(), |s| {
+    a_failed_undo_of_a_vanished_change_is_judged_by_the_operator: three_step_plan(), |s| {
         s.runbook();
         s.cluster().facts.remove("y");
-        let mut s = s.acts("drop y", &[CommandBehaviour::Fail(1)]);
-        s.roll_back_runbook();
+        let mut s = s.acts("drop y", &[CommandBehaviour::Fail(1), CommandBehaviour::Fail(1), CommandBehaviour::Fail(1)]);
+        assert_eq!(s.roll_back_runbook().expect("it ends").exit, Exit::Stuck);
+        assert_eq!(s.roll_back_runbook().expect("it ends").exit, Exit::Stuck);
+        assert_eq!(s.roll_back(&[Answer::Yes, choose(Choice::Happened)]).expect("it ends").exit, Exit::RolledBack);
         s
     };
     an_undo_that_brings_back_only_a_part_has_failed: plain(vec![change("x", "a"), change("vip", "a").kind("ip-del")]), |s| {

@@ -169,6 +169,7 @@ pub fn plan() -> Plan {
         when_on: Some(Location::Node("xcatmn2".into())),
         done: None,
         of: None,
+        is_between: false,
         steps,
         digest: "0c1d".into(),
         decisions: String::new(),

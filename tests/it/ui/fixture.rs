@@ -86,6 +86,7 @@ pub fn stage(id: &str, title: &str, owner: Option<&str>, gate: Gate, steps: Vec<
         when_on: None,
         done: None,
         of: None,
+        is_between: false,
         steps,
         digest: "5a5a".into(),
         decisions: String::new(),

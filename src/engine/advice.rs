@@ -1,0 +1,192 @@
+//! The last lines of the final report: the commands that lead on.
+//!
+//! Invariant: if the service is down or on two nodes, one of the commands ends that, also if a node stays off.
+
+use super::Engine;
+use super::outage::{Activity, ServiceState};
+use crate::plan::{MAYBE_DOWN, Step, Undo};
+use crate::problem::Exit;
+use crate::records::event::{PeerStatus, Verdict};
+use crate::records::next_step::NextStep;
+use crate::shell::environment;
+use crate::suggestion::SuggestedCommand;
+
+impl Engine<'_> {
+    /// The commands that the operator can use next.
+    pub(super) fn next_steps(&self, verdict: Verdict, exit: Exit, service: &ServiceState) -> Vec<NextStep> {
+        let mut out: Vec<NextStep> = Vec::new();
+        let run = &self.state.run;
+        let mut suggest = |purpose: &str, command: SuggestedCommand| out.push(NextStep::command(purpose, command));
+        let about_run = |subcommand: &str| SuggestedCommand::for_run(subcommand, run);
+        let can_undo = self.can_undo();
+        match verdict {
+            // Another control host has the run now.
+            Verdict::Stopped if exit == Exit::Locked => {
+                suggest("details", about_run("show"));
+                suggest("to have it back", SuggestedCommand::for_site("unlock NODE --reason TEXT"));
+                suggest("and then", SuggestedCommand::for_site(format!("resume {run} --from NODE")));
+            }
+            // The proof would refuse `resume` and `rollback`.
+            _ if service.is_split_brain() => suggest("details", about_run("show")),
+            Verdict::Stopped | Verdict::Failed | Verdict::Unknown | Verdict::Dry if self.state.undoing => {
+                if can_undo {
+                    suggest("continue the rollback", about_run("rollback"));
+                }
+                suggest("details", about_run("show"));
+            }
+            Verdict::Stopped | Verdict::Failed | Verdict::Unknown | Verdict::Dry
+                if self.state.has_changed_anything() =>
+            {
+                // Without an exclusive system, the run cannot be resumed while a node answers that
+                // its plan treats as off. In an exclusive system the proof covers that node.
+                if self.plan.exclusive || !self.plan.off.iter().any(|n| self.greeted.contains_key(n)) {
+                    suggest("continue", about_run("resume"));
+                }
+                if can_undo {
+                    suggest("undo", about_run("rollback"));
+                }
+                suggest("details", about_run("show"));
+            }
+            Verdict::Stuck => {
+                out.extend(self.steps_when_stuck());
+                out.push(NextStep::command("after them, or to try again", about_run("rollback")));
+            }
+            Verdict::Locked => {
+                let node = self.locks.locked_elsewhere.as_deref().unwrap_or("NODE");
+                suggest("if it was interrupted, continue it", SuggestedCommand::for_site("resume"));
+                let unlock = SuggestedCommand::for_site(format!("unlock {node} --reason TEXT"));
+                suggest("if it is gone for good", unlock);
+            }
+            Verdict::Completed | Verdict::Degraded => {
+                let debts = self.system_record().map(|r| r.debts).unwrap_or_default();
+                out.extend(debts.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
+                if !debts.is_empty() {
+                    out.push(NextStep::command("settle it", SuggestedCommand::for_site("settle")));
+                }
+            }
+            _ => {}
+        }
+        out.splice(0..0, self.hints.iter().cloned());
+        for (node, why) in &self.state.unrecorded {
+            out.push(NextStep::Note(format!("{node} kept no record of its steps: {why}")));
+        }
+        out
+    }
+
+    /// The first lines: a split brain and an outage, each with the command that ends it.
+    pub(super) fn service_advice(&self, service: &ServiceState, verdict: Verdict) -> Vec<NextStep> {
+        let mut lines = self.second_node_advice(service);
+        if service.is_served() {
+            return lines;
+        }
+        let (condition, command) = self.way_to_service(service, verdict, !lines.is_empty());
+        let is_listed = ["resume", "rollback"].map(SuggestedCommand::for_site).contains(&command);
+        match service.outage() {
+            Some(down) => lines.push(NextStep::outage(format!("{down}. To restore service{condition}"), &command)),
+            None => {
+                lines.push(NextStep::outage(
+                    format!("{MAYBE_DOWN}. To see which node is active"),
+                    &SuggestedCommand::for_site("status"),
+                ));
+                lines
+                    .extend((!is_listed).then(|| NextStep::command(format!("to restore service{condition}"), command)));
+            }
+        }
+        lines
+    }
+
+    fn second_node_advice(&self, service: &ServiceState) -> Vec<NextStep> {
+        let deactivate = |node: &str| SuggestedCommand::for_site(format!("deactivate --on {node}"));
+        let alive = self.peers.status.iter().filter(|(_, status)| matches!(status, PeerStatus::Alive(_)));
+        let mut lines: Vec<NextStep> = alive
+            .map(|(node, _)| NextStep::command(format!("{node} MAY BE ACTIVE. Switch it off, or"), deactivate(node)))
+            .collect();
+        if service.is_split_brain() {
+            let holders = service.holders();
+            let state = format!("SPLIT BRAIN: {} are active", holders.join(" and "));
+            match self.plan.target.as_deref().filter(|node| service.of(node) == Activity::Active && !self.state.undoing)
+            {
+                Some(kept) => {
+                    let others = holders.iter().filter(|node| **node != kept);
+                    lines.extend(others.map(|node| {
+                        NextStep::command(format!("{state}. If {kept} has the right data"), deactivate(node))
+                    }));
+                    let rest = SuggestedCommand::for_site(format!("activate --on {kept}"));
+                    lines.extend((!self.is_activation_finished(kept)).then(|| NextStep::command("and then", rest)));
+                }
+                None => {
+                    lines.push(NextStep::command(format!("{state}. Keep one, and stop the other"), deactivate("NODE")))
+                }
+            }
+        }
+        lines
+    }
+
+    /// The command that makes a node active, and its condition. `after_other_run`: a deactivation comes first, so this run
+    /// cannot go on.
+    fn way_to_service(
+        &self,
+        service: &ServiceState,
+        verdict: Verdict,
+        after_other_run: bool,
+    ) -> (String, SuggestedCommand) {
+        let plan = self.plan;
+        let target = plan.target.as_deref().unwrap_or("NODE");
+        let is_silent = |node: &str| {
+            self.unreachable.contains(node) || self.silent.contains(node) || plan.lost_node() == Some(node)
+        };
+        let source = plan.source().filter(|source| !is_silent(source));
+        let is_final =
+            self.steps_to_undo().into_iter().any(|step: &Step| matches!(step.undo(), Some(Undo::NoReturn(_))));
+        let can_go_back = source.is_some() && self.can_undo() && !is_final;
+        // The rollback does not take from the target what this run has not given it.
+        let is_changed = self.steps_to_undo().iter().any(|step| self.state.steps[&step.instance].node == target);
+        let holds = service.holders().contains(&target);
+        let node = match source {
+            Some(_) if is_silent(target) && can_go_back && !after_other_run => {
+                let command = SuggestedCommand::for_run(&format!("rollback --attest {target}"), &self.state.run);
+                return (format!(", if {target} is off"), command);
+            }
+            Some(source) if is_silent(target) => source,
+            _ if after_other_run => target,
+            // Another node has been started by hand in part.
+            _ if service.holders().iter().any(|node| *node != target && Some(*node) != source) => service.holders()[0],
+            _ if !self.state.undoing => return (String::new(), SuggestedCommand::for_site("resume")),
+            _ if can_go_back && verdict != Verdict::Stuck && (is_changed || !holds) => {
+                return (String::new(), SuggestedCommand::for_site("rollback"));
+            }
+            Some(source) if !holds && !is_final => source,
+            _ => target,
+        };
+        let is_alive = |other: &str| matches!(self.peers.status.get(other), Some(PeerStatus::Alive(_)));
+        let others = plan.proof.iter().chain(&plan.undone).map(|proof| proof.node.as_str());
+        let off: Vec<&str> = others.filter(|other| *other != node && is_silent(other) && !is_alive(other)).collect();
+        let flags: String = off.iter().map(|other| format!(" --attest {other}")).collect();
+        let condition = match off.as_slice() {
+            [] => String::new(),
+            [one] => format!(", if {one} is off"),
+            several => format!(", if {} are off", several.join(" and ")),
+        };
+        (condition, SuggestedCommand::for_site(format!("activate --on {node}{flags}")))
+    }
+
+    /// The undo commands that are left to the operator, with what they need.
+    fn steps_when_stuck(&self) -> Vec<NextStep> {
+        let mut out = vec![NextStep::Note("an undo failed; these commands are left:".into())];
+        let commands = self.remaining_undo_commands();
+        let library = crate::catalog::Library::read();
+        let calls_function = commands.iter().any(|step| match step {
+            NextStep::Command { command, .. } => !library.of(&command.as_str().into()).is_empty(),
+            NextStep::Note(_) | NextStep::Outage { .. } => false,
+        });
+        let env = String::from_utf8_lossy(&environment(&self.plan.env)).trim_end().replace('\n', "; ");
+        out.extend((!env.is_empty()).then(|| NextStep::command("first, in each shell", env)));
+        out.extend(commands);
+        if calls_function {
+            let target = self.plan.target.as_ref().map(|t| format!(" --on {t}")).unwrap_or_default();
+            let plan = SuggestedCommand::for_site(format!("plan -v {}{target}", self.plan.procedure));
+            out.push(NextStep::command("their functions are at the end of", plan));
+        }
+        out
+    }
+}

@@ -1,0 +1,198 @@
+//! Faults that combine, with the real program. The simulator has many more cases; these need real shells, files or commands
+//! that it does not run.
+
+use crate::support::{CommandOutput, TestCluster};
+use std::fs;
+use std::process::Stdio;
+
+/// `op on|off|is R`: a resource is a file. The file `hook.on-R` of a node runs before that act, in its shell.
+const HEAD: &str = r#"format = 1
+title = "Two resources"
+[inputs]
+w = {}
+[functions]
+op = '''
+  if [ -e "$w/$node/hook.$1-$2" ]; then . "$w/$node/hook.$1-$2"; fi
+  case $1 in on) : >"$w/$node/$2" ;; off) rm -f "$w/$node/$2" ;; is) test -e "$w/$node/$2" ;; esac
+'''
+"#;
+const MOVE: [&str; 2] = [
+    "[[failover]]\nuse = 'deactivate'\ntarget = 'from'\nif.mode = 'planned'\n",
+    "[[failover]]\nuse = 'activate'\ntarget = 'to'\n",
+];
+const FAILOVER: [&str; 6] = ["failover", "--from", "a", "--to", "b", "--yes"];
+
+fn step(procedure: &str, act: &str, resource: &str, more: &str) -> String {
+    let (done, undo) = if act == "on" { ("done.sh", "off") } else { ("done.not.sh", "on") };
+    format!(
+        "[[{procedure}.step]]\nname = '{act} {resource}'\nrun.sh = 'op {act} {resource}'\n{done} = 'op is {resource}'\n\
+         undo.sh = 'op {undo} {resource}'\nwithin = '1s'\n{more}\n"
+    )
+}
+
+/// A service that is active on a. `first` and `last` are steps of `activate`, `rest` follows them.
+fn service(first: &str, last: &str, rest: &str) -> TestCluster {
+    let inactive =
+        ["addr", "svc"].map(|r| format!("[[inactive.step]]\nname = 'no {r}'\ncheck.not.sh = 'op is {r}'\n")).concat();
+    let release = step("deactivate", "off", "svc", "") + &step("deactivate", "off", "addr", "");
+    let take = step("activate", "on", "addr", "exclusive = true") + &step("activate", "on", "svc", "");
+    let cluster = TestCluster::new(&format!(
+        "{HEAD}[[inactive]]\nstage = 'Inactive'\n{inactive}[[deactivate]]\nstage = 'Release'\n{release}\
+         [[activate]]\nstage = 'Take'\n{first}{take}{last}{rest}"
+    ));
+    ["w/a/addr", "w/a/svc"].iter().for_each(|file| cluster.write_file(file, ""));
+    cluster
+}
+
+fn has(cluster: &TestCluster, file: &str) -> bool {
+    cluster.dir.join("w").join(file).exists()
+}
+
+fn remove(cluster: &TestCluster, files: &[&str]) {
+    files.iter().for_each(|file| fs::remove_file(cluster.dir.join("w").join(file)).expect("it is there"));
+}
+
+fn read(cluster: &TestCluster, file: &str) -> String {
+    fs::read_to_string(cluster.dir.join("w").join(file)).expect("it is there")
+}
+
+fn elsewhere(cluster: &TestCluster, args: &[&str]) -> CommandOutput {
+    cluster.hawiz_with(args, &[("HAWIZ_STATE_DIR", &cluster.dir.join("there").display().to_string())])
+}
+
+#[test]
+fn data_is_never_copied_over_a_service_that_has_run() {
+    let by_script =
+        "run.sh = 'cp \"$w/a/data\" \"$w/b/data\"'\ndone.sh = 'cmp \"$w/a/data\" \"$w/b/data\"'\nundo.none = 'a copy'";
+    for copy in ["run.copy = { path = '{w}/{node}/data', from = 'a' }", by_script] {
+        // Written in `failover` itself, or in a procedure that it uses.
+        let own = format!("[[failover]]\nstage = 'Copy'\non = 'to'\n[[failover.step]]\nname = 'Copy'\n{copy}\n");
+        let used = "[[failover]]\nuse = 'sync'\ntarget = 'to'\n".to_string();
+        let sync = format!("[[sync]]\nstage = 'Copy'\n[[sync.step]]\nname = 'Copy'\n{copy}\n");
+        for (between, more) in [(own, ""), (used, &sync[..])] {
+            let cluster =
+                service("", &step("activate", "on", "told", ""), &[MOVE[0], &between, MOVE[1], more].concat());
+            cluster.write_file("w/a/data", "old");
+            cluster.write_file("w/b/hook.on-svc", "[ -e \"$w/b/told\" ] || printf +new >>\"$w/b/data\"");
+            cluster.write_file("w/b/hook.on-told", "exit 1");
+            cluster.hawiz(&FAILOVER).exits_with(6);
+            // The target is inactive again, but its data is the newest.
+            remove(&cluster, &["b/hook.on-told", "b/hook.on-svc", "b/addr", "b/svc"]);
+            let dry = cluster.hawiz(&["resume", "--dryrun"]).exits_with(0);
+            assert!(dry.out.contains("→ on addr") && !dry.out.contains("→ Copy"), "{}", dry.out);
+            cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("`on addr` was true").prints("`on svc` was true");
+            cluster.hawiz(&["resume", "--yes"]).exits_with(0);
+            assert_eq!(read(&cluster, "b/data"), "old+new");
+        }
+    }
+}
+
+#[test]
+fn a_script_before_the_exclusive_change_is_not_repeated_beside_the_service() {
+    let cluster = service(&step("activate", "on", "seed", ""), "", "");
+    cluster.write_file("w/b/hook.on-svc", "rm \"$w/b/seed\"");
+    cluster.hawiz(&FAILOVER).exits_with(6).prints("is no longer so");
+    cluster.hawiz(&["resume", "--yes"]).exits_with(8).prints("is not repeated");
+    assert!(!has(&cluster, "b/seed"));
+}
+
+#[test]
+fn a_resumed_copy_takes_the_file_as_it_is_now() {
+    let copy = "[[activate.step]]\nname = 'Copy'\nrun.copy = { path = '{w}/{node}/conf', from = 'a' }\nwhen.not.sh = 'op is old'\n";
+    let cluster = service(copy, "", "");
+    cluster.write_file("w/a/conf", "one");
+    cluster.write_file("w/b/hook.is-old", "[ -e \"$w/a/addr\" ] || printf two >\"$w/a/conf\"");
+    cluster.hawiz(&FAILOVER).exits_with(6).prints("the file has changed");
+    cluster.hawiz(&["resume", "--yes"]).exits_with(0);
+    assert_eq!(read(&cluster, "b/conf"), "two");
+}
+
+#[test]
+fn a_false_verification_stops_a_retry_a_resume_and_a_new_run() {
+    let mount = step("activate", "on", "data", "verify.sh = 'op is right'\nretry = { tries = 2, wait = '0s' }");
+    let cluster = service(&mount, "", "");
+    cluster.hawiz(&FAILOVER).exits_with(6);
+    cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("its verification is false");
+    cluster.hawiz(&["activate", "--on", "b", "--yes"]).exits_with(4).prints("its verification is false");
+    assert!(!has(&cluster, "b/addr"));
+    cluster.write_file("w/b/right", "");
+    cluster.hawiz(&["activate", "--on", "b", "--yes"]).exits_with(0);
+    cluster.hawiz(&["status"]).exits_with(0);
+}
+
+#[test]
+fn another_control_host_sees_an_unfinished_activation() {
+    let cluster = service("", "", "");
+    cluster.write_file("w/b/hook.on-svc", "exit 1");
+    cluster.hawiz(&FAILOVER).exits_with(6).prints("NO NODE IS ACTIVE");
+    let status = ["status", "--exit-code-per-state"];
+    elsewhere(&cluster, &status).exits_with(27).prints("resume");
+    remove(&cluster, &["b/hook.on-svc"]);
+    cluster.write_file("w/b/svc", "");
+    elsewhere(&cluster, &status).exits_with(21);
+    // A run that finds everything done closes it, too.
+    elsewhere(&cluster, &["activate", "--on", "b", "--yes"]).exits_with(0);
+    elsewhere(&cluster, &status).exits_with(0);
+}
+
+#[test]
+fn a_temporary_change_of_a_killed_run_is_pending_clean_up() {
+    let quiet =
+        format!("[[failover]]\nstage = 'Quiet'\non = 'to'\n{}", step("failover", "on", "quiet", "temporary = true"));
+    let cluster = service("", "", &[&quiet, MOVE[0], MOVE[1]].concat());
+    // TERM lets hawiz leave at once, after the change and before its undo.
+    cluster.write_file(
+        "w/a/hook.off-svc",
+        "until [ -s \"$w/pid\" ]; do sleep 0.05; done; kill \"$(cat \"$w/pid\")\"; exit 1",
+    );
+    let mut first =
+        cluster.command(&FAILOVER).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("hawiz starts");
+    cluster.write_file("w/pid", &first.id().to_string());
+    first.wait().expect("it was started");
+    cluster.wait_until_idle();
+    remove(&cluster, &["a/hook.off-svc"]);
+    cluster.hawiz(&FAILOVER).exits_with(0).prints("`on quiet` is temporary, and was not undone");
+    assert!(has(&cluster, "b/quiet"));
+    cluster.hawiz(&["status", "--exit-code-per-state"]).exits_with(20);
+}
+
+#[test]
+fn a_later_step_may_end_an_effect_without_saying_so() {
+    let script = |name: &str, run: &str, done: &str| {
+        format!("[[setup.step]]\nname = '{name}'\nrun.sh = '{run}'\n{done}\nundo.none = 'a test'\nwithin = '1s'\n")
+    };
+    let setup = |steps: &[String]| {
+        let cluster = TestCluster::new(&format!("{HEAD}[[setup]]\nstage = 'Setup'\n{}", steps.concat()));
+        cluster.write_file("w/a/svc", "");
+        cluster.write_file("w/a/hook.on-told", "rm \"$w/a/helper\"");
+        cluster.hawiz(&["setup", "--on", "a", "--yes"])
+    };
+    let stop = script("Stop", "op off svc", "done.not.sh = 'op is svc'");
+    setup(&[stop.clone(), script("Start", "op on svc --copy", "done.sh = 'op is svc'")])
+        .exits_with(0)
+        .prints("done and verified");
+    let start = script("Start", ": >\"$w/a/svc\"", "done.sh = 'test -e \"$w/a/svc\"'");
+    setup(&[stop.clone(), start]).exits_with(0).prints("`reverses`").prints("not verified: Stop");
+    // The check needs the service.
+    let define = script("Define", "op on entry", "done.sh = 'op is svc && op is entry'");
+    setup(&[define, stop]).exits_with(0).prints("not verified: Define");
+    let make = script("Dump", ": >\"$w/dump\"", "done.sh = 'test -e \"$w/dump\"'");
+    let tidy = script("Tidy", "rm -f \"$w/dump\"", "done.sh = 'test ! -e \"$w/dump\"'");
+    setup(&[make, tidy]).exits_with(0).prints("not verified: Dump");
+    // Nothing relates the two, so the helper has died.
+    let helper = script("Helper", "op on helper", "done.sh = 'op is helper'");
+    setup(&[helper, script("Tell", "op on told", "done.sh = 'op is told'")]).exits_with(6).prints("is no longer so");
+}
+
+#[test]
+fn a_stage_that_was_already_done_is_checked_again() {
+    let stage =
+        format!("[[activate]]\nstage = 'Helper'\ndone.sh = 'op is helper'\n{}", step("activate", "on", "helper", ""));
+    let last = format!("{stage}[[activate]]\nstage = 'Tell'\n{}", step("activate", "on", "told", ""));
+    let cluster = service("", &last, "");
+    cluster.write_file("w/b/helper", "");
+    cluster.write_file("w/b/hook.on-told", "rm \"$w/b/helper\"");
+    cluster.hawiz(&FAILOVER).exits_with(6).prints("`Helper` was already done on b, but is no longer");
+    cluster.hawiz(&["resume", "--yes"]).exits_with(0);
+    assert!(has(&cluster, "b/helper"));
+}
