@@ -124,14 +124,17 @@ impl Engine<'_> {
     /// Whether a node was fenced or attested, and nothing says that it is back.
     fn is_still_off(&mut self, node: &str) -> bool {
         let plan = self.plan;
-        if !self.has_valid_attestation(node) && !plan.fence_of(node).is_some_and(|fence| self.is_fenced(fence)) {
+        let was_off =
+            self.has_valid_attestation(node) || plan.fence_of(node).is_some_and(|fence| self.is_fenced(fence));
+        // A lost node is never logged in to, so only its signs of life can show that it is back.
+        if !was_off && plan.lost_node() != Some(node) {
             return false;
         }
         let power = self.power_now(node);
         if let Ok(Power::On(sign)) = &power {
             self.peers.status.insert(node.into(), PeerStatus::Alive(sign.clone()));
         }
-        matches!(power, Ok(Power::Off))
+        was_off && matches!(power, Ok(Power::Off))
     }
 
     /// Interprets the checks of `inactive` on one node. Some may be true on an active node, too, such as one for what a

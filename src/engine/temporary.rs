@@ -8,7 +8,7 @@
 
 use super::{Engine, EngineResult, Halt};
 use crate::node_client::ClaimStatus;
-use crate::plan::Step;
+use crate::plan::{LookPurpose, Step};
 use crate::records::event::{Event, Outcome};
 use crate::signal::StopRequest;
 
@@ -20,7 +20,11 @@ impl<'a> Engine<'a> {
         if is_over || self.pending() == Some(StopRequest::Leave) {
             return;
         }
-        for step in self.temporary_changes() {
+        let temporary = self.temporary_changes();
+        if !temporary.is_empty() && self.check_failed_changes().is_err() {
+            return;
+        }
+        for step in temporary {
             if let Err(Halt::Stopped(why) | Halt::NotReady(why) | Halt::Unknown(why) | Halt::Failed(why)) =
                 self.undo_temporary(step)
             {
@@ -28,6 +32,22 @@ impl<'a> Engine<'a> {
                 let _ = self.record(Event::Noted { text });
             }
         }
+    }
+
+    /// Records which failed changes have had their effect. Their checks may need a temporary change, such as a login, which
+    /// a later rollback does not have.
+    fn check_failed_changes(&mut self) -> EngineResult {
+        for step in self.steps_to_undo() {
+            let state = &self.state.steps[&step.instance];
+            let (node, is_open) = (state.node.clone(), !state.has_succeeded && !state.had_effect && !step.temporary);
+            let answers = !self.silent.contains(&node)
+                && !self.unreachable.contains(&node)
+                && self.plan.lost_node() != Some(&node);
+            if let Some(done) = step.done().filter(|done| is_open && answers && done.kind.is_script()) {
+                self.look(step, &node, done, LookPurpose::After)?;
+            }
+        }
+        Ok(())
     }
 
     fn undo_temporary(&mut self, step: &Step) -> EngineResult {

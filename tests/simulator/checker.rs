@@ -79,7 +79,9 @@ pub fn expects_advice(site: &Site) -> bool {
     let needs_b = !cluster.machine("b").has_power && site.system.playbook_text.contains("chief");
     let is_short =
         site.system.playbook_text.contains("majority") && cluster.machines.values().any(|machine| !machine.has_power);
-    is_unfinished && has_changed && is_possible && !needs_b && !is_short && !serves(&last.after)
+    let is_hidden =
+        having(&last.after).len() > 1 && having(&last.after).iter().any(|node| !last.after[*node].answers());
+    is_unfinished && has_changed && is_possible && !needs_b && !is_short && !is_hidden && !serves(&last.after)
 }
 
 /// The exit codes and the facts at the end, without the numbers of the facts.

@@ -22,8 +22,9 @@ pub fn read(sent: &PreparedCommand) -> Command {
         return Command::Exit(0);
     };
     let mut line = line.to_string();
-    for (name, value) in script.lines().filter_map(|line| line.split_once('=')) {
-        line = line.replace(&format!("${}", name.rsplit(' ').next().unwrap_or(name)), value);
+    for name in ["item", "from"] {
+        let value = script.split([' ', '\n']).find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
+        line = line.replace(&format!("${name}"), value.unwrap_or_default());
     }
     let words: Vec<String> = line.split(' ').map(String::from).collect();
     match (words[0].as_str(), &words[1..]) {

@@ -77,6 +77,8 @@ pub struct StepState {
     pub refused: bool,
     /// It was done, found done or not needed at some time, whatever its outcome is now.
     pub has_succeeded: bool,
+    /// Its check was true after an attempt, even if the attempt has failed.
+    pub had_effect: bool,
     /// A rollback has seen the change by its check.
     pub was_seen_by_rollback: bool,
     /// The boot of its node at that time.
@@ -249,8 +251,9 @@ impl RunState {
                 self.done_stages.remove(stage);
             }
             Event::Looked(look) => {
-                if let Some(s) = self.steps.get_mut(&look.step).filter(|_| self.undoing) {
-                    s.was_seen_by_rollback |= look.purpose == LookPurpose::Undone && look.answer == LookAnswer::Yes;
+                if let Some(s) = self.steps.get_mut(&look.step).filter(|_| look.answer == LookAnswer::Yes) {
+                    s.had_effect |= look.purpose == LookPurpose::After && s.started_attempts() > 0;
+                    s.was_seen_by_rollback |= look.purpose == LookPurpose::Undone && self.undoing;
                 }
                 if look.purpose == LookPurpose::Proof && look.answer == LookAnswer::No && !self.has_changed_anything() {
                     self.active_signs.insert(check_name(&look.step, &look.node));

@@ -45,7 +45,10 @@ impl Engine<'_> {
 
     /// Whether the step was seen to be done.
     fn was_done(&self, step: &Step) -> bool {
-        self.state.steps.get(&step.instance).is_some_and(|s| s.has_succeeded && s.started_attempts() > 0)
+        self.state
+            .steps
+            .get(&step.instance)
+            .is_some_and(|s| (s.has_succeeded || s.had_effect) && s.started_attempts() > 0)
     }
 
     /// Finds out whether a step has left anything to undo.

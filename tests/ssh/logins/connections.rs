@@ -105,7 +105,8 @@ fn assert_failover(kind: &str, pair: &TwoNodeSite) {
     };
     status(pair, kind, 4, "no node is active");
     plain(&["activate", "--on", "a", "--yes"], 0);
-    written(1, "a", 0);
+    // The record is written before the activation, and again when the run is finished.
+    written(2, "a", 0);
     status(pair, kind, 0, "a is active");
     plain(&["failover", "--yes"], 0);
     let (epoch, active, owed) = register(pair, "b");
