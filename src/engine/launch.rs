@@ -42,7 +42,8 @@ impl<'a> Engine<'a> {
         let plan = self.plan;
         let stage = &plan.stages[self.position.stage];
         let (Some(source), Some(target)) = (plan.source(), plan.target.as_deref()) else { return Ok(()) };
-        let is_of_source = stage.of.as_deref() == Some(source) && !self.peers.target_started;
+        let is_on_source = changes.iter().any(|(_, node)| *node == source);
+        let is_of_source = (is_on_source || stage.of.as_deref() == Some(source)) && !self.peers.target_started;
         let Some(boot) = self.greeted.get(target).map(|g| g.boot.clone()).filter(|_| is_of_source) else {
             return Ok(());
         };

@@ -15,6 +15,7 @@ use crate::plan::{Plan, Procedure, Step, StepKind};
 use crate::records::event::{Event, Outcome, PeerStatus, Verdict};
 use crate::records::run_state::StepState;
 use crate::records::system_record::{Debt, DebtKind, SystemRecord, Tested};
+use crate::signal::StopRequest;
 
 /// A node, and why the record could not be written there.
 pub(super) type WriteResult = (String, Result<(), String>);
@@ -193,11 +194,7 @@ impl Engine<'_> {
             }
             return;
         }
-        let (Some((before, mut after)), Some(target)) =
-            (self.updated_record(verdict, service), self.plan.target.clone())
-        else {
-            return;
-        };
+        let Some((before, mut after)) = self.updated_record(verdict, service) else { return };
         // A run that found everything done writes nothing, unless that settles a debt.
         let settles_debt =
             before.debts.iter().any(|d| !after.debts.contains(d)) || before.unfinished != after.unfinished;
@@ -210,12 +207,19 @@ impl Engine<'_> {
         }
         let mut locked = Ok(());
         if self.locks.owned.is_empty() {
-            locked = self.lock_nodes(vec![target]);
+            locked = self.lock_nodes(self.plan.target.iter().cloned().collect());
             // The record was read before the lock was taken, so it may be out of date.
             after = self.updated_record(verdict, service).map_or(after, |(_, after)| after);
         }
-        if (&after.active, &after.debts) == (&before.active, &before.debts) {
-            // The final report itself says whether the run is finished.
+        let is_own = |debt: &&Debt| debt.run == self.state.run && debt.owes != DebtKind::Deactivation;
+        let others: Vec<Debt> = before.debts.iter().filter(|debt| !is_own(debt)).cloned().collect();
+        let is_reported = self.state.finished.is_some() || self.position.last_changed_step.is_some();
+        if after.active == before.active && (after.debts == before.debts || after.debts == others && !is_reported) {
+            // Who sends TERM does not want to wait for a node. The locks that stay tell of the run.
+            if locked.is_err() || self.pending() == Some(StopRequest::Leave) && !self.locks.open_commands().is_empty() {
+                return;
+            }
+            // The final report itself says whether the run is finished, and what it has undone.
             after.epoch += 1;
             return drop(self.write_on_nodes(self.record_keepers(), &after));
         }
@@ -230,7 +234,7 @@ impl Engine<'_> {
     /// The current record, and the record after this run.
     fn updated_record(&self, verdict: Verdict, service: &ServiceState) -> Option<(SystemRecord, SystemRecord)> {
         let plan = self.plan;
-        let (before, target) = (self.system_record()?, plan.target.as_deref()?);
+        let (before, target) = (self.system_record()?, plan.target.as_deref().unwrap_or_default());
         let mut record = before.clone();
         let finished = matches!(verdict, Verdict::Completed | Verdict::Degraded);
         let from = plan.source().filter(|from| plan.is_source(from));
@@ -263,7 +267,7 @@ impl Engine<'_> {
         let run = &self.state.run;
         // The debts of this run are computed anew, because a later invocation may have paid them.
         record.debts.retain(|debt| {
-            !self.settles(debt)
+            !(finished && self.settles(debt))
                 && (debt.run != *run || debt.owes == DebtKind::Deactivation && verdict != Verdict::RolledBack)
         });
         if finished && plan.procedure.activates() || is_back {
@@ -271,7 +275,10 @@ impl Engine<'_> {
             self.deactivation_debts().into_iter().for_each(|debt| record.add_debt(debt));
         }
         self.step_debts(verdict).into_iter().for_each(|debt| record.add_debt(debt));
-        if finished && (plan.procedure.activates() || plan.closing.is_some()) || is_back {
+        let serves =
+            service.of(target) == Activity::Active && !self.state.undoing && self.is_activation_finished(target);
+        let has_deactivated = plan.closing.is_some() && record.active.is_none();
+        if finished && (plan.procedure.activates() || has_deactivated) || is_back || serves {
             record.unfinished = None;
         } else if verdict == Verdict::RolledBack {
             // A rollback does not repair what an earlier run has left.

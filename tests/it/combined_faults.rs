@@ -126,7 +126,7 @@ fn another_control_host_sees_an_unfinished_activation() {
     cluster.write_file("w/b/hook.on-svc", "exit 1");
     cluster.hawiz(&FAILOVER).exits_with(6).prints("NO NODE IS ACTIVE");
     let status = ["status", "--exit-code-per-state"];
-    elsewhere(&cluster, &status).exits_with(27).prints("resume");
+    elsewhere(&cluster, &status).exits_with(27).prints("resume").prints("activate --on b");
     remove(&cluster, &["b/hook.on-svc"]);
     cluster.write_file("w/b/svc", "");
     elsewhere(&cluster, &status).exits_with(21);
@@ -154,6 +154,14 @@ fn a_temporary_change_of_a_killed_run_is_pending_clean_up() {
     cluster.hawiz(&FAILOVER).exits_with(0).prints("`on quiet` is temporary, and was not undone");
     assert!(has(&cluster, "b/quiet"));
     cluster.hawiz(&["status", "--exit-code-per-state"]).exits_with(20);
+}
+
+#[test]
+fn an_undone_temporary_change_is_not_pending_in_any_procedure() {
+    let quiet = step("tidy", "on", "quiet", "temporary = true");
+    let cluster = service("", "", &format!("[[tidy]]\nstage = 'Tidy'\non = 'all'\n{quiet}"));
+    cluster.hawiz(&["run", "tidy", "--yes"]).exits_with(0);
+    cluster.hawiz(&["status"]).exits_with(0);
 }
 
 #[test]

@@ -177,6 +177,8 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
         findings.push(format!("run {run} is not finished"));
         stopped_runs.push((node.clone(), run.clone()));
     }
+    // A run that was killed while it stopped the source has left only its locks.
+    let is_half_stopped = !locks.is_empty() && lacks_a_part(&inspection, plan);
     let expects_whole = !plan.standby.is_empty() || foreign_run.is_some();
     let is_partly_active = expects_whole && lacks_a_part(&inspection, plan)
         || journal.as_ref().is_some_and(|(plan, records)| partly_active_node(&inspection, plan, records).is_some());
@@ -185,7 +187,7 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
         NodesByState::new(&inspection.proof).state(Circumstances {
             partly_active: is_partly_active,
             pending: record.as_ref().is_some_and(|r| !r.debts.is_empty()),
-            unfinished_run: unfinished.is_some() || foreign_run.is_some(),
+            unfinished_run: unfinished.is_some() || foreign_run.is_some() || is_half_stopped,
             run_in_progress: run_holder.is_some(),
             standby_missing: redundancy::has_no_standby(&inspection.members)
                 || !redundancy::missing_standbys(&inspection.members).is_empty(),
@@ -346,7 +348,16 @@ impl SiteStatus<'_> {
             is_exclusive: self.plan.exclusive,
             has_activate: self.has_activate,
         };
-        situation.next_commands()
+        let mut next = situation.next_commands();
+        // That run cannot be continued if another one has changed the nodes since.
+        let is_foreign =
+            self.unfinished.is_none() && self.record.as_ref().is_some_and(|record| record.unfinished.is_some());
+        if let ([node], true) = (&situation.nodes.active[..], is_foreign && self.has_activate && self.locks.is_empty())
+        {
+            let command = SuggestedCommand::for_site(format!("activate --on {node}")).at_site(self.site.clone());
+            next.push((format!("Or complete {node}"), command));
+        }
+        next
     }
 
     /// The only active node.
