@@ -3,7 +3,7 @@
 //! Invariant: a node that is found active or alive ends the run with an error. One that has gone silent since its last proof
 //! does not: it was inactive when the target took over.
 
-use super::proof::Power;
+use super::power::Power;
 use super::{Engine, EngineResult, Halt};
 use crate::plan::Proof;
 use crate::records::event::{Event, PeerStatus};
@@ -60,21 +60,6 @@ impl Engine<'_> {
             why if is_certain => Err(Halt::Failed(why)),
             why => Err(Halt::Unknown(why)),
         }
-    }
-
-    /// Whether a node that was fenced or attested is still off. A device that cannot tell any more proves nothing.
-    pub(super) fn power_now(&mut self, node: &str) -> EngineResult<Power> {
-        let plan = self.plan;
-        let fence = plan.fence_of(node).filter(|fence| self.is_fenced(fence));
-        let power = fence.map_or(Ok(Power::Off), |fence| self.power(fence))?;
-        Ok(match power {
-            Power::On(on) => Power::On(format!("its power is on again: {on}")),
-            other => match (self.sign_of_life(node)?, other) {
-                (Some(sign), _) => Power::On(sign),
-                (None, Power::Unknown(_)) if self.has_valid_attestation(node) => Power::Off,
-                (None, other) => other,
-            },
-        })
     }
 
     /// After `deactivate` and `rejoin`, the target must be inactive by the same checks that other nodes

@@ -14,9 +14,10 @@
 //! The modules, in the order of a run:
 //!
 //! - `nodes` greets and locks the nodes, `locks` knows which locks must stay, `waiting` shows which nodes do not answer, and
-//!   `absent` whether the run can do without them. `system_record` reports the debts of earlier runs.
-//! - `proof` proves the other nodes inactive. `liveness` looks for signs of life, `silence` tells
-//!   whether their absence was long enough.
+//!   `absent` whether the run can do without them. `system_record` reads and writes that record, `debts` computes its
+//!   pending clean-up.
+//! - `proof` proves the other nodes inactive, `power` those that cannot be checked. `liveness` looks for signs of life,
+//!   `silence` tells whether their absence was long enough.
 //! - `failover` watches the source. `preflight` and `guards` find refusals before the first change.
 //! - `resume` checks finished steps again. `lasting` tells which effects must last, and which steps may be repeated.
 //! - `gate` asks before a stage's changes, `early_gates` before the first change of a failover. `check`, `change` and
@@ -34,6 +35,7 @@ mod attempt;
 mod chain;
 mod change;
 mod check;
+mod debts;
 mod early_gates;
 mod failover;
 mod failure;
@@ -55,6 +57,7 @@ mod nodes;
 mod outage;
 mod outcome;
 mod passthrough;
+mod power;
 mod preflight;
 mod progress;
 mod proof;

@@ -5,7 +5,7 @@
 //!
 //! "Stopped; some changes are still in place" does not tell the operator that the service is down.
 
-use super::proof::Power;
+use super::power::Power;
 use super::{Engine, EngineResult, LookRequest};
 use crate::plan::{DOWN, Look, LookAnswer, LookPurpose, Proof, Step, StepKind};
 use crate::records::event::{Event, PeerStatus};

@@ -14,8 +14,7 @@
 use super::answers::{Freshness, MAX_PROOF_AGE, Subject};
 use super::look::{LookResult, evidence};
 use super::{Engine, EngineResult, Halt};
-use crate::plan::{Fence, Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
-use crate::question::{Answer, Question};
+use crate::plan::{Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
 use crate::records::event::{Event, PeerStatus};
 use crate::suggestion::{Hint, SuggestedCommand};
 use std::collections::BTreeMap;
@@ -31,13 +30,6 @@ pub(super) struct Proven<'a> {
     nodes: Vec<&'a Proof>,
     /// When the oldest of its answers was asked for.
     asked: Duration,
-}
-
-/// What the fence devices of a node say, with the answer that decides.
-pub(super) enum Power {
-    Off,
-    On(String),
-    Unknown(String),
 }
 
 fn names(proofs: &[&Proof]) -> Vec<String> {
@@ -245,56 +237,6 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// Proves the lost node of an unplanned failover inactive: it was fenced in this run, or it is
-    /// attested. Also returns when the evidence was asked for.
-    fn prove_lost_node(&mut self, node: &str, again: bool) -> EngineResult<(PeerStatus, Duration)> {
-        let plan = self.plan;
-        let attested = |engine: &mut Self, why: &str| Ok((engine.require_attestation(node, why)?, engine.clock.now()));
-        let fence = match plan.fence_of(node) {
-            Some(fence) if self.is_fenced(fence) => fence,
-            Some(_) => return attested(self, "its power is not known to be off"),
-            None => return attested(self, "it is treated as lost, and no fence device is known for it"),
-        };
-        // Its power may have been switched on again since. A device may need seconds for its answer, so it is asked while
-        // the probes go on, and again if they took much longer.
-        let ask = again || self.position.last_changed_step.is_some();
-        let mut asked = self.clock.now();
-        let mut power = if ask { self.power(fence)? } else { Power::Off };
-        let answered_at = self.clock.now();
-        if let Some(sign) = self.sign_of_life(node)? {
-            return Ok((PeerStatus::Alive(sign), asked));
-        }
-        if ask && matches!(power, Power::Off) && self.clock.now().saturating_sub(answered_at) >= MAX_PROOF_AGE {
-            asked = self.clock.now();
-            power = self.power(fence)?;
-        }
-        match power {
-            Power::Off => Ok((PeerStatus::Fenced(fence.by.clone()), asked)),
-            Power::On(on) => Ok((PeerStatus::Active(format!("its power is on again: {on}")), asked)),
-            Power::Unknown(why) => {
-                attested(self, &format!("its fence device cannot tell whether the power is still off ({why})"))
-            }
-        }
-    }
-
-    /// Asks the fence devices. The power is off only if each of them says so.
-    pub(super) fn power(&mut self, fence: &Fence) -> EngineResult<Power> {
-        let plan = self.plan;
-        let mut power = Power::Off;
-        for step in plan.steps().filter(|s| fence.steps.contains(&s.instance)) {
-            let (StepKind::Check(check), Some(at)) = (&step.what, self.resolve_location(&step.place)) else { continue };
-            for (_, look) in &check.looks {
-                let result = self.look(step, &at, look, LookPurpose::Proof)?;
-                match result.answer {
-                    LookAnswer::Yes => {}
-                    LookAnswer::No => return Ok(Power::On(result.summary())),
-                    LookAnswer::Unsettled | LookAnswer::CouldNotLook => power = Power::Unknown(result.summary()),
-                }
-            }
-        }
-        Ok(power)
-    }
-
     /// Runs the checks of `inactive`: nodes in parallel, the checks of one node in order.
     pub(super) fn run_proofs(&mut self, proofs: &[&Proof]) -> EngineResult<Vec<PeerStatus>> {
         let mut looks = Vec::new();
@@ -360,55 +302,6 @@ impl<'a> Engine<'a> {
     /// Does the same as [`Engine::run_proofs`] for one node.
     pub(super) fn run_proof(&mut self, proof: &Proof) -> EngineResult<PeerStatus> {
         Ok(self.run_proofs(&[proof])?.pop().expect("one was asked for"))
-    }
-
-    /// An attestation on the command line counts from the start of the invocation.
-    pub(super) fn has_valid_attestation(&self, node: &str) -> bool {
-        let by_flag = self.options.attest.iter().any(|attested| attested == node).then_some(self.time.started_at);
-        let at = self.peers.attested.get(node).copied().or(by_flag);
-        at.is_some_and(|at| self.clock.now().saturating_sub(at) < self.options.attestation_lifetime)
-    }
-
-    /// For a peer that cannot be checked: it must be attested, and must not show a sign of life.
-    fn require_attestation(&mut self, node: &str, why: &str) -> EngineResult<PeerStatus> {
-        if let Some(sign) = self.sign_of_life(node)? {
-            return Ok(PeerStatus::Alive(sign));
-        }
-        if self.has_valid_attestation(node) {
-            return Ok(PeerStatus::Attested);
-        }
-        if !self.prompter.is_interactive() && self.is_attested(node) {
-            let long = self.options.attestation_lifetime.as_secs();
-            return Ok(PeerStatus::CannotTell(format!("its attestation is older than {long}s and no longer counts")));
-        }
-        let is_lost = self.plan.lost_node() == Some(node);
-        let cannot = if is_lost { why.to_string() } else { format!("it cannot be reached ({why})") };
-        if !self.prompter.is_interactive() {
-            if is_lost {
-                let hint = format!(
-                    "name a fence device in the site file (`[nodes.{node}.fence]`), or attest that it is off: --attest {node}"
-                );
-                self.add_hint(hint);
-            }
-            return Ok(PeerStatus::CannotTell(format!("{cannot}; attest that it is off with --attest {node}")));
-        }
-        loop {
-            let lines = vec![format!("{node} cannot be checked: {why}")];
-            let reply = self.prompter.ask(&Question::Attest { node: node.into(), lines });
-            let name_typed = matches!(&reply.answer, Answer::Text(name) if name.to_display() == node);
-            match reply.answer {
-                Answer::Again => continue,
-                _ if name_typed || reply.answer == Answer::Yes => {
-                    self.peers.attested.insert(node.to_string(), self.clock.now());
-                    // It may have started while the operator typed its name.
-                    return Ok(match self.sign_of_life(node)? {
-                        Some(sign) => PeerStatus::Alive(sign),
-                        None => PeerStatus::Attested,
-                    });
-                }
-                _ => return Ok(PeerStatus::CannotTell(format!("{cannot}, and it was not attested"))),
-            }
-        }
     }
 
     /// The fencing of this node has failed, but `off` was sent to a device and may still take

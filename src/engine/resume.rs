@@ -7,7 +7,7 @@
 //!
 //! The decision uses the step's instance and the journal, never its position or title.
 
-use super::proof::Power;
+use super::power::Power;
 use super::{Engine, EngineResult, Halt, LookResult};
 use crate::node_client::LookReply;
 use crate::plan::{Check, Look, LookAnswer, LookPurpose, OnFailure, Step, StepKind};

@@ -13,7 +13,6 @@ use super::outage::{Activity, ServiceState};
 use super::{Engine, EngineResult, Halt};
 use crate::plan::{Plan, Procedure, Step, StepKind};
 use crate::records::event::{Event, Outcome, PeerStatus, Verdict};
-use crate::records::run_state::StepState;
 use crate::records::system_record::{Debt, DebtKind, SystemRecord, Tested};
 use crate::signal::StopRequest;
 
@@ -86,97 +85,15 @@ impl Engine<'_> {
         Ok(())
     }
 
-    fn temporary_debt(&self, step: &Step, node: &str) -> Debt {
-        let why = format!("`{}` is temporary, and was not undone", self.title(step));
-        Debt { node: node.into(), owes: DebtKind::Step(step.instance.clone()), run: self.state.run.clone(), why }
-    }
-
     /// The locked nodes that answer.
     fn record_keepers(&self) -> Vec<String> {
         self.locks.owned.iter().filter(|node| *node != "here" && !self.unreachable.contains(*node)).cloned().collect()
-    }
-
-    /// Whether an earlier run has left this step as pending clean-up.
-    pub(super) fn is_pending_clean_up(&self, step: &Step, node: &str) -> bool {
-        let is_it = |debt: &Debt| debt.node == node && debt.owes == DebtKind::Step(step.instance.clone());
-        self.system_record().is_some_and(|record| record.debts.iter().any(is_it))
     }
 
     /// Whether another run had begun to move the service, and had not finished, when this one began.
     pub(super) fn follows_unfinished_run(&self) -> bool {
         let record = self.peers.replaced_record.clone().or_else(|| self.system_record());
         record.and_then(|record| record.unfinished).is_some_and(|run| run != self.state.run)
-    }
-
-    /// Nodes that were only attested as inactive. Services may still be enabled there, and data
-    /// mounted.
-    fn deactivation_debts(&self) -> Vec<Debt> {
-        let run = &self.state.run;
-        let owes = |(node, why): (&String, &str)| Debt {
-            node: node.clone(),
-            owes: DebtKind::Deactivation,
-            run: run.clone(),
-            why: why.into(),
-        };
-        let unchecked = self.peers.status.iter().filter_map(|(node, proven)| match proven {
-            PeerStatus::Attested => Some((node, "an operator attested that it is off")),
-            PeerStatus::Fenced(_) => Some((node, "its power was cut")),
-            _ => None,
-        });
-        unchecked.map(owes).collect()
-    }
-
-    /// What this run leaves open. An unfinished run has only what another run would not notice: a temporary change, a failed
-    /// undo, and a change that is done but not verified.
-    fn step_debts(&self, verdict: Verdict) -> Vec<Debt> {
-        let is_over =
-            matches!(verdict, Verdict::Completed | Verdict::Degraded | Verdict::Unknown) && !self.state.undoing;
-        let has_both_checks = |instance: &String| {
-            let step = self.plan.steps().find(|step| step.instance == *instance);
-            step.is_some_and(
-                |step| matches!(&step.what, StepKind::Change(c) if c.done.is_some() && !c.verify.is_empty()),
-            )
-        };
-        let why = |instance: &String, step: &StepState| match &step.outcome {
-            _ if matches!(step.undone, Some(Outcome::UndoFailed(_) | Outcome::Unknown(_))) => {
-                Some(format!("`{}` is still in place: its undo failed", step.title))
-            }
-            Some(Outcome::Unknown(why)) if is_over && step.is_still_changed() => {
-                Some(format!("what became of `{}` is not known: {why}", step.title))
-            }
-            Some(Outcome::Failed(why)) if is_over => Some(format!("`{}` failed: {why}", step.title)),
-            Some(Outcome::LeftOut(why)) if is_over => Some(format!("`{}` was skipped: {why}", step.title)),
-            Some(Outcome::Failed(_) | Outcome::Unknown(_)) | None
-                if step.is_still_changed() && has_both_checks(instance) =>
-            {
-                Some(format!("`{}` is not verified", step.title))
-            }
-            _ => None,
-        };
-        let debt = |(instance, step): (&String, &StepState)| {
-            let (node, why) = (step.node.clone(), why(instance, step)?);
-            Some(Debt { node, owes: DebtKind::Step(instance.clone()), run: self.state.run.clone(), why })
-        };
-        let temporary = self
-            .temporary_changes()
-            .into_iter()
-            .map(|step| self.temporary_debt(step, &self.state.steps[&step.instance].node));
-        self.state.steps.iter().filter_map(debt).chain(temporary).collect()
-    }
-
-    /// Whether this run has done the step that another one had left open.
-    fn settles(&self, debt: &Debt) -> bool {
-        let DebtKind::Step(instance) = &debt.owes else { return false };
-        let (Some(step), Some(state)) =
-            (self.plan.steps().find(|s| s.instance == *instance), self.state.steps.get(instance))
-        else {
-            return false;
-        };
-        match (&state.outcome, &state.undone) {
-            (Some(Outcome::Done), Some(Outcome::Undone)) => step.temporary,
-            (Some(Outcome::Done | Outcome::Already), None) => !step.temporary,
-            _ => false,
-        }
     }
 
     /// Updates the record at the end of an invocation, while the nodes are locked.
