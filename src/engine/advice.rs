@@ -26,8 +26,8 @@ impl Engine<'_> {
                 suggest("to have it back", SuggestedCommand::for_site("unlock NODE --reason TEXT"));
                 suggest("and then", SuggestedCommand::for_site(format!("resume {run} --from NODE")));
             }
-            // The proof would refuse `resume` and `rollback`.
-            _ if service.is_split_brain() => suggest("details", about_run("show")),
+            // The lines before have the commands that work.
+            _ if service.is_split_brain() || self.position.needs_decision => suggest("details", about_run("show")),
             Verdict::Stopped | Verdict::Failed | Verdict::Unknown | Verdict::Dry if self.state.undoing => {
                 if can_undo {
                     suggest("continue the rollback", about_run("rollback"));
@@ -79,8 +79,12 @@ impl Engine<'_> {
         if service.is_served() {
             return lines;
         }
-        let (condition, command) = self.way_to_service(service, verdict, !lines.is_empty());
-        let is_listed = ["resume", "rollback"].map(SuggestedCommand::for_site).contains(&command);
+        let (condition, command) = match self.position.needs_decision {
+            true => (", compare the data first".to_string(), SuggestedCommand::for_site("status")),
+            false => self.way_to_service(service, verdict, !lines.is_empty()),
+        };
+        let condition = if lines.is_empty() { condition } else { format!(" after that{condition}") };
+        let is_listed = ["resume", "rollback", "status"].map(SuggestedCommand::for_site).contains(&command);
         match service.outage() {
             Some(down) => lines.push(NextStep::outage(format!("{down}. To restore service{condition}"), &command)),
             None => {
@@ -112,7 +116,7 @@ impl Engine<'_> {
                         NextStep::command(format!("{state}. If {kept} has the right data"), deactivate(node))
                     }));
                     let rest = SuggestedCommand::for_site(format!("activate --on {kept}"));
-                    lines.extend((!self.is_activation_finished(kept)).then(|| NextStep::command("and then", rest)));
+                    lines.extend((!self.is_activation_finished()).then(|| NextStep::command("and then", rest)));
                 }
                 None => {
                     lines.push(NextStep::command(format!("{state}. Keep one, and stop the other"), deactivate("NODE")))
@@ -138,9 +142,12 @@ impl Engine<'_> {
         let source = plan.source().filter(|source| !is_silent(source));
         let is_final =
             self.steps_to_undo().into_iter().any(|step: &Step| matches!(step.undo(), Some(Undo::NoReturn(_))));
-        let can_go_back = source.is_some() && self.can_undo() && !is_final;
+        let nodes: Vec<&str> =
+            self.steps_to_undo().iter().map(|step| self.state.steps[&step.instance].node.as_str()).collect();
+        let first_of_source = nodes.iter().position(|node| Some(*node) == source);
+        let can_go_back = first_of_source.is_some() && self.can_undo() && !is_final;
         // The rollback does not take from the target what this run has not given it.
-        let is_changed = self.steps_to_undo().iter().any(|step| self.state.steps[&step.instance].node == target);
+        let is_changed = nodes[..first_of_source.unwrap_or_default()].contains(&target);
         let holds = service.holders().contains(&target);
         let node = match source {
             Some(_) if is_silent(target) && can_go_back && !after_other_run => {
@@ -148,9 +155,16 @@ impl Engine<'_> {
                 return (format!(", if {target} is off"), command);
             }
             Some(source) if is_silent(target) => source,
+            None if is_silent(target) && after_other_run => plan.source().unwrap_or(target),
             _ if after_other_run => target,
             // Another node has been started by hand in part.
             _ if service.holders().iter().any(|node| *node != target && Some(*node) != source) => service.holders()[0],
+            // The source has been started again in part, so the proof refuses a resume.
+            Some(source)
+                if !self.state.undoing && matches!(self.peers.status.get(source), Some(PeerStatus::Active(_))) =>
+            {
+                return (format!(", stop it on {source} by hand, and then"), SuggestedCommand::for_site("resume"));
+            }
             _ if !self.state.undoing => return (String::new(), SuggestedCommand::for_site("resume")),
             _ if can_go_back && verdict != Verdict::Stuck && (is_changed || !holds) => {
                 return (String::new(), SuggestedCommand::for_site("rollback"));

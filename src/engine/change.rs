@@ -225,6 +225,7 @@ impl Engine<'_> {
         if self.lock_and_ask()? {
             return Ok(AttemptResult::CheckAgain);
         }
+        self.require_idle_target(step)?;
         let chain = if change.tty { Vec::new() } else { self.check_chain(step, node)? };
         let permit = self.permit(&[(step, node)])?;
         let start = match self.record_intent(step, change, node, before)? {

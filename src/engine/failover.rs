@@ -55,7 +55,14 @@ impl Engine<'_> {
                 Err(why) => (node, PeerStatus::CannotTell(why)),
             })
             .collect();
-        let verdict = active_node::check_failover(&peers, from, to, plan.lost_node().is_some());
+        let last = self.system_record().and_then(|record| record.active).filter(|node| plan.node(node).is_some());
+        let verdict = active_node::check_failover(&peers, from, to, plan.lost_node().is_some(), last.as_deref());
+        if verdict.is_ok() && !again && last.as_deref() == Some(to) && !self.follows_unfinished_run() {
+            let text = format!(
+                "hawiz made {to} active last, not {from}. If {from} has started by itself, {to} may have newer data"
+            );
+            self.record(Event::Noted { text })?;
+        }
         let active = |(node, proven): &(String, PeerStatus)| node == from && matches!(proven, PeerStatus::Active(_));
         self.peers.active_before = peers.iter().any(active).then(|| from.to_string());
         for (node, proven) in peers {

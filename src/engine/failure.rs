@@ -146,6 +146,11 @@ impl Engine<'_> {
             && matches!(step.what, StepKind::Check(_))
             && step.on_failure != OnFailure::Ask;
         if just_refuses || !self.prompter.is_interactive() {
+            if let Some(node) = self.fenced_node(step).filter(|_| !just_refuses) {
+                self.add_hint(format!(
+                    "if the device does not work: on a terminal `hawiz resume` offers to attest {node}"
+                ));
+            }
             return Err(halt);
         }
         // The question about an outage would wait for the node that has just stopped answering.

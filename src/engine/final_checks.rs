@@ -154,9 +154,15 @@ impl<'a> Engine<'a> {
         {
             return Ok(true);
         }
+        let is_open = result.answer == LookAnswer::No
+            && !self.history().is_handed_over(step)
+            && self.history().may_be_handed_over(step);
+        if is_open {
+            self.require_known_direction(step)?;
+        }
         let history = self.history();
         let target = self.plan.target.clone().unwrap_or_default();
-        let text = if history.is_handed_over(step) {
+        let text = if is_open || history.is_handed_over(step) {
             // Then it is not the service that has changed it.
             if self.state.was_rebooted_since(&step.instance)
                 || matches!(self.state.outcome(&step.instance), Some(Outcome::Skipped(_)))

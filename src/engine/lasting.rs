@@ -148,33 +148,47 @@ impl<'p> History<'p, '_> {
         is_copy || is_script(step) && !step.exclusive && self.stage_of(step).is_some_and(is_own)
     }
 
-    /// The later changes with which the service begins on the target: its exclusive ones, or all of a plan without any.
+    /// The later changes with which the service begins on the target: its exclusive ones and its starts, or all of a
+    /// plan without an exclusive one.
     fn activations_after(&self, step: &Step) -> Vec<&'p Step> {
         let plan = self.plan;
         let is_on_target =
             |step: &Step| step.is_change() && plan.target.is_some() && self.node_of(&step.place) == plan.target;
         let has_exclusive = plan.steps().any(|step| step.exclusive && is_on_target(step));
         let begins = |later: &&Step| {
-            is_on_target(later) && if has_exclusive { later.exclusive } else { !self.hands_over(later) }
+            is_on_target(later)
+                && if has_exclusive { later.exclusive || self.provides_service(later) } else { !self.hands_over(later) }
         };
         self.after(step).filter(|_| plan.procedure.activates()).filter(begins).collect()
     }
 
-    /// Whether a step has handed something over, and the service may have changed it on the target since. Its check says
-    /// nothing any more, and it is never repeated.
+    /// Whether a step has handed something over, and the service has run on the target since. Its check says nothing any
+    /// more, and it is never repeated.
     pub(super) fn is_handed_over(&self, step: &Step) -> bool {
-        let has_run = |later: &Step| {
-            let has_succeeded = self
-                .state
-                .steps
-                .get(&later.instance)
-                .is_some_and(|s| s.has_succeeded || s.halfway || s.unfinished_attempt().is_some());
-            has_succeeded || self.after(later).any(|next| self.was_started(next))
+        let has_succeeded =
+            |later: &Step| self.state.steps.get(&later.instance).is_some_and(|s| s.has_succeeded || s.had_effect);
+        self.is_handover(step) && self.activations_after(step).into_iter().any(has_succeeded)
+    }
+
+    /// Whether a step has handed something over, and the activation has begun since. The service may have run, or not.
+    pub(super) fn may_be_handed_over(&self, step: &Step) -> bool {
+        let is_activation = |later: &Step| {
+            later.is_change() && !self.hands_over(later) && self.node_of(&later.place) == self.plan.target
         };
+        let has_begun = self.after(step).any(|later| is_activation(later) && self.was_started(later));
+        self.is_handover(step) && has_begun
+    }
+
+    /// Whether a step may bring data from the source to the target before its activation.
+    pub(super) fn is_handover(&self, step: &Step) -> bool {
+        let node = self.node_of(&step.place);
+        let is_on_either =
+            node == self.plan.target || node.as_deref() == self.plan.source() || step.place == Location::Here;
         step.is_change()
             && !step.temporary
             && self.hands_over(step)
-            && self.activations_after(step).into_iter().any(has_run)
+            && is_on_either
+            && !self.activations_after(step).is_empty()
     }
 
     /// Whether a step that was finished once must not run again. `lost`: steps whose effect is gone.

@@ -20,6 +20,7 @@
 //!   `silence` tells whether their absence was long enough.
 //! - `failover` watches the source. `preflight` and `guards` find refusals before the first change.
 //! - `resume` checks finished steps again. `lasting` tells which effects must last, and which steps may be repeated.
+//!   `handover` protects the target's data meanwhile.
 //! - `gate` asks before a stage's changes, `early_gates` before the first change of a failover. `check`, `change` and
 //!   `manual` run the steps, with `attempt` and `passthrough`. `together` groups changes that start at the
 //!   same time, `chain` those that follow each other at once; `launch` starts them all. `implied` finds steps that are not
@@ -44,6 +45,7 @@ mod final_proofs;
 mod finish;
 mod gate;
 mod guards;
+mod handover;
 mod implied;
 pub mod inspect;
 mod lasting;

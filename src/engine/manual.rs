@@ -42,6 +42,7 @@ impl Engine<'_> {
             if self.lock_and_ask()? {
                 return self.do_manual_step(step, manual, node);
             }
+            self.require_idle_target(step)?;
             let permit = self.permit(&[(step, node)])?;
             self.use_permit(permit)?;
             self.share_record()?;

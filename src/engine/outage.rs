@@ -148,7 +148,7 @@ impl Engine<'_> {
         let is_step_check =
             |look: &Look| self.plan.steps().filter_map(Step::done).any(|done| done.is_opposite_of(look));
         let is_activating =
-            self.plan.target.as_deref() == Some(node) && !self.state.undoing && !self.is_activation_finished(node);
+            self.plan.target.as_deref() == Some(node) && !self.state.undoing && !self.is_activation_finished();
         if lacking.len() == answers.len() {
             Activity::Inactive
         } else if lacking.is_empty() {
@@ -165,9 +165,17 @@ impl Engine<'_> {
         }
     }
 
-    /// Whether every change of this plan on the target has finished.
-    pub(super) fn is_activation_finished(&self, node: &str) -> bool {
-        let there = |s: &Step| s.is_change() && self.resolve_location(&s.place).as_deref() == Some(node);
-        self.plan.steps().enumerate().filter(|(_, s)| there(s)).all(|(at, s)| self.is_finished(at, s))
+    /// Whether every change of this plan has finished, except those on the source.
+    pub(super) fn is_activation_finished(&self) -> bool {
+        let is_left = |(at, step): (usize, &Step)| {
+            let is_on_source =
+                self.plan.source().is_some() && self.resolve_location(&step.place).as_deref() == self.plan.source();
+            let is_skipped = self.plan.stages.iter().any(|stage| {
+                self.state.skipped_stages.contains_key(&stage.id)
+                    && stage.steps.iter().any(|other| other.instance == step.instance)
+            });
+            step.is_change() && !step.temporary && !is_on_source && !is_skipped && !self.is_finished(at, step)
+        };
+        !self.plan.steps().enumerate().any(is_left)
     }
 }

@@ -217,6 +217,7 @@ impl Engine<'_> {
         }
         let halt = Halt::Unknown(format!("{} ({node}): its outcome is not known: {why}", self.title(step)));
         if !self.prompter.is_interactive() || self.stop_now_requested() {
+            self.add_hint("on a terminal `hawiz resume` asks whether it has happened");
             return Err((Some(StepEnd { outcome: Outcome::Unknown(why), code: None, tail }), halt));
         }
         match self.ask_whether_it_happened(step, &why)? {

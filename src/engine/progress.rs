@@ -70,6 +70,8 @@ pub(super) struct Position {
     pub unverified: BTreeSet<String>,
     /// The index of the last step that an earlier invocation tried. Checks before it are finished.
     pub last_changed_step: Option<usize>,
+    /// The operator must decide which node has the newest data. The hints have the choices.
+    pub needs_decision: bool,
     pub early: EarlyQuestions,
 }
 
@@ -84,6 +86,7 @@ impl Position {
             repeated: BTreeSet::new(),
             unverified: BTreeSet::new(),
             last_changed_step: last_changed_step(plan, state),
+            needs_decision: false,
             early: EarlyQuestions::default(),
         }
     }

@@ -45,6 +45,13 @@ impl Engine<'_> {
         let peers: Vec<String> = peers.chain(uses_devices.then(|| "here".to_string())).collect();
         self.greet_nodes(&peers)?;
         let Some(record) = self.system_record() else { return Ok(()) };
+        if let Some(run) =
+            record.unfinished.as_ref().filter(|run| **run != self.state.run && self.plan.procedure.activates())
+        {
+            self.record(Event::Noted {
+                text: format!("run {run} has begun to move the service, and is not finished"),
+            })?;
+        }
         let is_ours = |d: &Debt| d.run == self.state.run;
         let debts: Vec<Debt> = record.debts.iter().filter(|d| !is_ours(d)).cloned().collect();
         if debts.is_empty() { Ok(()) } else { self.record(Event::Owed { debts }) }
@@ -192,8 +199,7 @@ impl Engine<'_> {
             self.deactivation_debts().into_iter().for_each(|debt| record.add_debt(debt));
         }
         self.step_debts(verdict).into_iter().for_each(|debt| record.add_debt(debt));
-        let serves =
-            service.of(target) == Activity::Active && !self.state.undoing && self.is_activation_finished(target);
+        let serves = service.of(target) == Activity::Active && !self.state.undoing && self.is_activation_finished();
         let has_deactivated = plan.closing.is_some() && record.active.is_none();
         if finished && (plan.procedure.activates() || has_deactivated) || is_back || serves {
             record.unfinished = None;

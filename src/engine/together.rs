@@ -211,6 +211,7 @@ impl<'a> Engine<'a> {
             && !self.position.skipped.contains(&step.instance)
             && ![LookPurpose::When, LookPurpose::Before].into_iter().any(is_answered)
             && !change.tty
+            && !(self.position.last_changed_step.is_some() && self.history().is_handover(step))
             && self.implying_step(step).is_none()
             && self.fenced_node(step).is_none()
             && self.skip_if_unreachable(step).is_none()

@@ -83,7 +83,8 @@ pub(crate) fn refusals(plan: &Plan, inspection: &Inspection) -> Vec<String> {
     }
     if let (Some(source), Some(target)) = (plan.source(), plan.target.as_deref())
         && plan.exclusive
-        && let Err(refusal) = active_node::check_failover(&inspection.proof, source, target, plan.lost_node().is_some())
+        && let Err(refusal) =
+            active_node::check_failover(&inspection.proof, source, target, plan.lost_node().is_some(), None)
     {
         refusals.insert(0, format!("{}; {}", refusal.why, refusal.hint));
     }

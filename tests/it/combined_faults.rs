@@ -87,6 +87,61 @@ fn data_is_never_copied_over_a_service_that_has_run() {
     }
 }
 
+fn copying_service() -> TestCluster {
+    let copy = "[[failover]]\nstage = 'Copy'\non = 'to'\n[[failover.step]]\nname = 'Copy'\nundo.none = 'a copy'\n\
+                run.sh = 'op on copy; cp \"$w/a/data\" \"$w/b/data\"'\ndone.sh = 'cmp \"$w/a/data\" \"$w/b/data\"'\n";
+    let cluster = service("", "", &[MOVE[0], copy, MOVE[1]].concat());
+    cluster.write_file("w/a/data", "old");
+    cluster
+}
+
+#[test]
+fn a_resume_copies_nothing_under_a_service_that_has_started_by_itself() {
+    let cluster = copying_service();
+    cluster.write_file("w/b/hook.on-copy", "exit 1");
+    cluster.hawiz(&FAILOVER).exits_with(6);
+    remove(&cluster, &["b/hook.on-copy"]);
+    cluster.write_file("w/b/svc", "");
+    cluster
+        .hawiz(&["resume", "--yes"])
+        .exits_with(6)
+        .prints("b is not inactive")
+        .prints("stop the service on b by hand");
+    assert!(!has(&cluster, "b/data"));
+    remove(&cluster, &["b/svc"]);
+    cluster.hawiz(&["resume", "--yes"]).exits_with(0);
+    assert_eq!(read(&cluster, "b/data"), "old");
+}
+
+#[test]
+fn the_operator_decides_if_the_target_may_have_newer_data() {
+    let cluster = copying_service();
+    cluster.write_file("w/b/hook.on-addr", "exit 1");
+    cluster.hawiz(&FAILOVER).exits_with(6);
+    // Somebody has started the service there, and it has stopped again.
+    cluster.write_file("w/b/data", "new");
+    remove(&cluster, &["b/hook.on-addr"]);
+    for _ in 0..2 {
+        cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("compare the data").prints("activate --on b");
+    }
+    // While it runs, the data of the target counts.
+    ["w/b/addr", "w/b/svc"].iter().for_each(|file| cluster.write_file(file, ""));
+    cluster.hawiz(&["resume", "--yes"]).exits_with(0).prints("is not repeated");
+    assert_eq!(read(&cluster, "b/data"), "new");
+    cluster.hawiz(&["rollback", "--yes"]).prints("No undo takes what clients wrote there to a");
+}
+
+#[test]
+fn the_node_that_was_active_last_is_named() {
+    let cluster = service("", "", "");
+    cluster.hawiz(&FAILOVER).exits_with(0);
+    remove(&cluster, &["b/addr", "b/svc"]);
+    cluster.hawiz(&["failover", "--to", "a", "--yes"]).exits_with(4).prints("b was active last");
+    ["w/a/addr", "w/a/svc"].iter().for_each(|file| cluster.write_file(file, ""));
+    cluster.hawiz(&["status"]).exits_with(0).prints("hawiz made b active last");
+    cluster.hawiz(&FAILOVER).exits_with(0).prints("b may have newer data");
+}
+
 #[test]
 fn a_script_before_the_exclusive_change_is_not_repeated_beside_the_service() {
     let cluster = service(&step("activate", "on", "seed", ""), "", "");

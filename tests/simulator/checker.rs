@@ -277,7 +277,7 @@ fn false_verification_is_a_failure(scene: &Scene) -> Option<String> {
         let events = scene.invocations.iter().flat_map(|invocation| &invocation.output);
         events
             .into_iter()
-            .any(|(_, e)| matches!(e, Event::StepFinished { step: s, outcome: Outcome::LeftOut(_), .. } if s == step))
+            .any(|(_, e)| matches!(e, Event::StepFinished { step: s, outcome: Outcome::LeftOut(_) | Outcome::Skipped(_), .. } if s == step))
     };
     let earlier = scene.started_by(|_, _| true);
     let mut earlier = earlier.iter().filter(|command| command.at < activation.at && !command.is_undo());
@@ -315,10 +315,14 @@ fn no_change_runs_twice(scene: &Scene) -> Option<String> {
 fn no_copy_over_newer_data(scene: &Scene) -> Option<String> {
     let all = scene.started_by_run();
     scene.started().iter().filter(|command| matches!(command.effects, [(_, Effect::CopyFrom(_))])).find_map(|copy| {
-        let (_, _, by) = scene.last_change(copy.node, "data", copy.at)?;
+        let by = scene.last_change(copy.node, "data", copy.at).map(|(.., by)| by);
         let has_served =
-            all.iter().any(|start| start.has("svc", &Effect::On) && *by == Cause::Step(start.claim.clone()));
-        has_served.then(|| format!("the data that the service wrote on {} was replaced", copy.node))
+            all.iter().any(|start| start.has("svc", &Effect::On) && by == Some(&Cause::Step(start.claim.clone())));
+        // In a resume, hawiz has had time to see a service that somebody has started.
+        let started = scene.last_change(copy.node, "svc", copy.at).filter(|(_, value, _)| value.is_some());
+        let is_running = started.is_some_and(|(at, ..)| at < scene.invocation.history.start)
+            && scene.invocation.order == Order::Resume;
+        (has_served || is_running).then(|| format!("the data of the service on {} was replaced", copy.node))
     })
 }
 
@@ -366,7 +370,8 @@ fn success_is_true(scene: &Scene) -> Option<String> {
             |fact: &&String| fact.starts_with(['x', 'y', 'o']) && !after[command.node].facts.contains_key(*fact);
         let fact = command.effects.iter().map(|(fact, _)| fact).find(lacks)?;
         let name = command.claim.step.split('@').next()?.rsplit('/').next()?;
-        let is_admitted = scene.report().contains("not verified") && scene.report().contains(name);
+        let is_admitted = scene.report().contains("not verified")
+            && [name, &name.replace("step", "implied")].iter().any(|name| scene.report().contains(name));
         (!is_admitted).then(|| format!("exit 0, but {fact} is not so on {}", command.node))
     });
     let is_stale = |debt: &&hawiz::records::system_record::Debt| {
@@ -498,6 +503,7 @@ fn harmless_faults_change_nothing(scene: &Scene) -> Option<String> {
         && !scene.report().contains("attest");
     let was_answered = scene.events().all(|event| !matches!(event, Event::Interrupted { .. }))
         && !scene.report().contains("left while");
-    (*number == 0 && is_harmless && was_accepted && was_answered && matches!(exit, Some(6 | 7)))
+    let lacks_majority = scene.report().contains("more than half");
+    (*number == 0 && !lacks_majority && is_harmless && was_accepted && was_answered && matches!(exit, Some(6 | 7)))
         .then(|| format!("exit {exit:?}"))
 }

@@ -222,7 +222,8 @@ impl Site {
             whole.steps().any(|step| step.instance.split(['@', '+', '[']).skip(1).any(|part| part == node))
         };
         off.retain(|node| whole.source() != Some(node) && whole.target.as_ref() != Some(node) && has_steps(node));
-        let plan = self.system.plan(order, &off)?;
+        // The operator does not attest a node that the plan cannot do without.
+        let plan = self.system.plan(order, &off).unwrap_or(whole);
         let run = format!("run{}", self.run_count.replace(self.run_count.get() + 1));
         let started = Event::RunStarted {
             run: run.clone(),

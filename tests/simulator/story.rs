@@ -260,15 +260,17 @@ fn follow_advice(site: &Site) -> Vec<Violation> {
     }
     let mut tried: Vec<Order> = Vec::new();
     let mut advice: Vec<Order> = Vec::new();
-    for _ in 0..8 {
+    for _ in 0..16 {
         if checker::serves(&site.model.read().machines) {
             return Vec::new();
         }
         advice.splice(0..0, suggestions(site));
-        // Without a terminal, a resume first names what has changed since the run.
-        let is_worth_trying = |order: &Order| tried.iter().filter(|other| *other == order).count() < 2;
+        // Without a terminal, a resume first names what has changed since the run, and a login that it has lost.
+        let is_worth_trying = |order: &Order| tried.iter().filter(|other| *other == order).count() < 3;
         let Some(order) = advice.iter().find(|order| is_worth_trying(order)).cloned() else { break };
-        let has_terminal = !site.model.read().machine("a").has_power;
+        let last_report = format!("{:?}", site.invocations.borrow().last().and_then(|last| last.output.last()));
+        let has_terminal = last_report.contains("on a terminal");
+        follow_manual_advice(site, &last_report);
         site.order(&order, &Manner { has_terminal, attests: true, choices: Vec::new() });
         tried.push(order);
     }
@@ -276,6 +278,19 @@ fn follow_advice(site: &Site) -> Vec<Violation> {
         return Vec::new();
     }
     vec![Violation { rule: "advice-restores-service", text: format!("the service is not back after {tried:?}") }]
+}
+
+/// Does what hawiz asks the operator to do without a run.
+fn follow_manual_advice(site: &Site, report: &str) {
+    let mut cluster = site.model.write();
+    for node in site.system.shape.members() {
+        if report.contains(&format!("on {node} by hand")) {
+            cluster.apply(Fault::ByHand(node, vec![("addr".into(), Effect::Off), ("svc".into(), Effect::Off)]));
+        }
+    }
+    if report.contains("hawiz unlock") {
+        cluster.machines.values_mut().for_each(|machine| machine.lock = None);
+    }
 }
 
 /// The commands that the last invocation suggests. One that was killed is resumed.

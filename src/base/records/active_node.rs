@@ -71,11 +71,14 @@ fn refuse_already_active(to: &str, why: &str) -> FailoverRefusal {
     }
 }
 
-fn refuse_none_active(to: Option<&str>) -> FailoverRefusal {
-    let to = to.unwrap_or("NODE");
+/// `last`: the node that was active last. Only that one is known to have the newest data.
+fn refuse_none_active(last: Option<&str>, to: Option<&str>) -> FailoverRefusal {
+    let purpose =
+        last.map_or("make a node active".into(), |last| format!("{last} was active last; make it active again"));
+    let node = last.or(to).unwrap_or("NODE");
     FailoverRefusal {
         why: "no node is active, so a failover has no source".into(),
-        hint: Hint::command("make a node active", SuggestedCommand::for_site(format!("activate --on {to}"))),
+        hint: Hint::command(purpose, SuggestedCommand::for_site(format!("activate --on {node}"))),
     }
 }
 
@@ -90,13 +93,14 @@ pub fn find_active_node(
 ) -> Result<String, FailoverRefusal> {
     refuse_two_active(statuses)?;
     let (active, undecided) = (active_nodes(statuses), undecided_nodes(statuses));
+    let recorded = last;
     let last =
         last.filter(|last| active.is_empty() && undecided.iter().any(|(node, _)| node == last) && to != Some(last));
     match (active.as_slice(), undecided.as_slice()) {
         ([(node, why)], _) if to == Some(node) => Err(refuse_already_active(node, why)),
         ([(node, _)], []) => Ok(node.to_string()),
         ([], [(node, _)]) if unplanned && to != Some(node) => Ok(node.to_string()),
-        ([], []) => Err(refuse_none_active(to)),
+        ([], []) => Err(refuse_none_active(recorded, to)),
         ([], [(node, why)]) => refusal(
             format!("no node was found active, and {node} cannot be checked: {why}"),
             failover(format!("if {node} is the source"), format!("--from {node} --unplanned")),
@@ -119,8 +123,14 @@ pub fn find_active_node(
 }
 
 /// Whether a failover between these nodes may begin. `statuses`: the results of all nodes that may be
-/// contacted.
-pub fn check_failover(statuses: &PeerStatuses, from: &str, to: &str, unplanned: bool) -> Result<(), FailoverRefusal> {
+/// contacted. `last`: the node that the system record names as active.
+pub fn check_failover(
+    statuses: &PeerStatuses,
+    from: &str,
+    to: &str,
+    unplanned: bool,
+    last: Option<&str>,
+) -> Result<(), FailoverRefusal> {
     refuse_two_active(statuses)?;
     let active = active_nodes(statuses);
     if let Some((_, why)) = active.iter().find(|(n, _)| *n == to) {
@@ -150,7 +160,7 @@ pub fn check_failover(statuses: &PeerStatuses, from: &str, to: &str, unplanned: 
                     failover("fail over from that one", format!("--from {node}")),
                 );
             }
-            None => return Err(refuse_none_active(Some(to))),
+            None => return Err(refuse_none_active(last, Some(to))),
         },
     }
     match statuses.iter().find(|(n, _)| n == to).map(|(_, proven)| proven) {

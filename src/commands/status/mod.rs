@@ -171,6 +171,23 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
     {
         (unfinished, journal) = (None, None);
     }
+    // Another control host has moved the service since. The run can neither be resumed nor rolled back.
+    if let (Some(run), Some(record), Some((plan, _))) = (&unfinished, &record, &journal)
+        && (locks.is_empty() && run_holder.is_none() && plan.procedure.activates())
+        && (record.unfinished.as_ref() != Some(&run.id) && !record.run.is_empty() && record.run != run.id)
+        && record.since >= run.started
+    {
+        (unfinished, journal) = (None, None);
+    }
+    let recorded =
+        record.as_ref().filter(|record| record.unfinished.is_none()).and_then(|record| record.active.as_deref());
+    if let ([active], Some(last)) = (&NodesByState::new(&inspection.proof).active[..], recorded)
+        && *active != last
+    {
+        findings.push(format!(
+            "hawiz made {last} active last. If {active} has started by itself, {last} may have newer data"
+        ));
+    }
     // The system record knows a run of another control host that has begun to move the service.
     let foreign_run = record.as_ref().and_then(|record| record.unfinished.clone()).filter(|_| unfinished.is_none());
     if let (Some(run), Some(node), true) = (&foreign_run, nodes.first(), locks.is_empty() && stopped_runs.is_empty()) {

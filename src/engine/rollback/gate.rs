@@ -80,6 +80,7 @@ impl Engine<'_> {
             (Some(_), Some(_)) => self.prove_bystanders()?,
             (None, _) => {}
         }
+        self.warn_of_newer_data()?;
         self.ask_rollback_gate(steps, active)
     }
 

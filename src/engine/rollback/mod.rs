@@ -94,11 +94,11 @@ impl<'a> Engine<'a> {
     pub(crate) fn roll_back_steps(&mut self) -> EngineResult {
         self.finish_open_steps()?;
         let all = self.steps_to_undo();
-        if all.is_empty() && self.state.undoing {
-            return Ok(());
-        }
         if all.is_empty() {
             self.report_lost_changes()?;
+        }
+        if all.is_empty() && self.state.undoing {
+            return Ok(());
         }
         let ineffective = self.steps_without_effect(&all)?;
         let (steps, source) = self.without(&all, &ineffective);

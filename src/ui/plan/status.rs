@@ -194,7 +194,11 @@ pub(crate) fn role_mismatch(plan: &Plan, looks: &Observations) -> Option<Failove
         .iter()
         .filter_map(|p| Some((p.node.clone(), looks.proofs.get(&p.node)?.0.clone())))
         .collect();
-    if seen.is_empty() { None } else { active_node::check_failover(&seen, from, to, plan.lost_node().is_some()).err() }
+    if seen.is_empty() {
+        None
+    } else {
+        active_node::check_failover(&seen, from, to, plan.lost_node().is_some(), None).err()
+    }
 }
 
 pub(crate) fn stage_skipped(stage: &Stage, looks: Option<&Observations>) -> bool {
