@@ -27,7 +27,9 @@ impl Engine<'_> {
                 suggest("and then", SuggestedCommand::for_site(format!("resume {run} --from NODE")));
             }
             // The lines before have the commands that work.
-            _ if service.is_split_brain() || self.position.needs_decision => suggest("details", about_run("show")),
+            _ if service.is_split_brain() || self.position.needs_decision || self.locks.is_superseded => {
+                suggest("details", about_run("show"))
+            }
             Verdict::Stopped | Verdict::Failed | Verdict::Unknown | Verdict::Dry if self.state.undoing => {
                 if can_undo {
                     suggest("continue the rollback", about_run("rollback"));
@@ -80,6 +82,9 @@ impl Engine<'_> {
             return lines;
         }
         let (condition, command) = match self.position.needs_decision {
+            _ if self.locks.is_superseded => {
+                (", see what the later run needs".to_string(), SuggestedCommand::for_site("status"))
+            }
             true => (", compare the data first".to_string(), SuggestedCommand::for_site("status")),
             false => self.way_to_service(service, verdict, !lines.is_empty()),
         };

@@ -20,7 +20,6 @@ impl Engine<'_> {
             matches!(self.peers.status.get(&proof.node), Some(PeerStatus::Attested | PeerStatus::Fenced(_)))
         };
         let (off, mut checked): (Vec<&Proof>, Vec<&Proof>) = peers.partition(is_off);
-        checked.retain(|proof| !self.unreachable.contains(&proof.node));
         let mut differences = Vec::new();
         for proof in off {
             match self.power_now(&proof.node)? {

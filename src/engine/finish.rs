@@ -18,7 +18,7 @@ const DEGRADED: &str = "steps failed or were skipped";
 impl Engine<'_> {
     pub(super) fn finish_run(mut self, halt: Option<Halt>) -> RunResult {
         self.undo_temporary_changes(halt.as_ref());
-        let is_foreign = matches!(halt, Some(Halt::Taken(_) | Halt::Locked(_)));
+        let is_foreign = matches!(halt, Some(Halt::Taken(_) | Halt::Locked(_))) || self.locks.is_superseded;
         let earlier_verdict = self.state.finished.map(|(verdict, _)| verdict);
         let already_finished = matches!(earlier_verdict, Some(Verdict::Completed | Verdict::Degraded));
         let reports_service = self.can_cause_outage() && !already_finished && (halt.is_some() || self.state.undoing);

@@ -25,6 +25,8 @@ pub(super) struct Locks {
     pub replicas: Vec<String>,
     /// The node that another run has locked.
     pub locked_elsewhere: Option<String>,
+    /// A later run has changed a node, so this one can neither go on nor be undone.
+    pub is_superseded: bool,
     open: Vec<OpenCommand>,
 }
 

@@ -236,7 +236,13 @@ impl Engine<'_> {
                     None => {
                         let reply = replies.next().expect("each call has a reply");
                         match &reply {
-                            Ok(_) => drop(engine.silent.remove(&w.node)),
+                            Ok(reply) => {
+                                engine.silent.remove(&w.node);
+                                // A node that was given up for a step counts again for the proofs.
+                                if reply.code.is_some() && engine.greeted.contains_key(&w.node) {
+                                    engine.unreachable.remove(&w.node);
+                                }
+                            }
                             Err(_) => drop(engine.silent.insert(w.node.clone())),
                         }
                         reply.map_err(|u| format!("cannot reach {}: {}", w.node, u.why()))

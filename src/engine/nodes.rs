@@ -329,6 +329,7 @@ impl Engine<'_> {
                 let mut later_runs = self.client.later_runs(node);
                 later_runs.retain(|later| is_concerned && !self.makes_way(node, later));
                 if let Some(later) = later_runs.pop() {
+                    self.locks.is_superseded = true;
                     let later = quote_text(&later);
                     let command = SuggestedCommand::for_site(format!("resume {later} --from {node}"));
                     self.add_hint(Hint::command("to continue that run from here", command));

@@ -191,6 +191,19 @@ fn another_control_host_sees_an_unfinished_activation() {
 }
 
 #[test]
+fn a_run_that_another_control_host_has_superseded_is_not_unfinished() {
+    let cluster = service("", "", "");
+    cluster.write_file("w/b/hook.on-addr", "exit 1");
+    cluster.hawiz(&FAILOVER).exits_with(6);
+    elsewhere(&cluster, &["activate", "--on", "a", "--yes"]).exits_with(0);
+    cluster.hawiz(&["status"]).exits_with(0);
+    let refused = cluster.hawiz(&["resume", "--yes"]).exits_with(6).prints("can neither be resumed nor rolled back");
+    assert!(!refused.out.contains("undo:"), "{}", refused.out);
+    cluster.hawiz(&["status"]).exits_with(0);
+    elsewhere(&cluster, &["status"]).exits_with(0);
+}
+
+#[test]
 fn a_temporary_change_of_a_killed_run_is_pending_clean_up() {
     let quiet =
         format!("[[failover]]\nstage = 'Quiet'\non = 'to'\n{}", step("failover", "on", "quiet", "temporary = true"));
