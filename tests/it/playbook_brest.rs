@@ -4,6 +4,7 @@
 //! is left to be done. After every move one server holds the floating address, and it is the leader.
 
 mod identity;
+mod later;
 mod zone;
 
 use crate::support::CommandOutput;
