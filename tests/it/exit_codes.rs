@@ -618,7 +618,8 @@ fn ten_when_an_undo_failed_and_what_is_left_is_reported() {
     let ended = cluster.hawiz(&["rollback", "--yes"]).exits_with(10);
     let said = last_line(&cluster, &ended);
     assert!(said.starts_with("ERROR - run ended: stuck: an undo failed; exit 10; because: "), "{said}");
-    let left = "an undo failed; these commands are left:; next: on a:  w=W/w\\ntest -e \"$w/mended\" [Failed]";
+    let left = "an undo failed; these commands are left:; next: on a:  w=W/w\\ntest -e \"$w/mended\"; \
+                next: after them, or to try again:  hawiz rollback RUN [Failed]";
     assert!(said.ends_with(left), "{said}");
     // One undo that fails does not keep the others from running.
     assert_eq!(cluster.trace("a"), ["first", "broken", "fails", "undo-first"]);
