@@ -394,8 +394,9 @@ mod tests {
 
     #[test]
     fn without_a_name_the_newest_run_of_this_system_is_taken() {
+        // In the node's order. The clock was set back before each later run.
         let kept =
-            || vec!["20261122-1-activate-a".to_string(), "20261123-1-activate-b".into(), "20261121-9-setup".into()];
+            || vec!["20261125-9-setup".to_string(), "20261124-1-activate-a".into(), "20261123-1-activate-b".into()];
         let of = |title: &str| {
             let source = |what: &str| SourceFile {
                 what: what.into(),
@@ -408,7 +409,7 @@ mod tests {
         let taken =
             |site: Option<&str>| newest_run(kept(), "a", site.map(|title| System::of(&of(title))).as_ref(), read);
         assert_eq!(taken(None).ok().as_deref(), Some("20261123-1-activate-b"));
-        assert_eq!(taken(Some("db")).ok().as_deref(), Some("20261122-1-activate-a"));
+        assert_eq!(taken(Some("db")).ok().as_deref(), Some("20261124-1-activate-a"));
         let none = taken(Some("mail")).expect_err("none is of this system").to_string();
         assert!(none.contains("other systems' runs only: 20261123-1-activate-b (web), "), "{none}");
     }

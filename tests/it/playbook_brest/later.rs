@@ -18,7 +18,7 @@ fn zone_without_front3(database: &str) -> Zone {
 fn set_running(zone: &Zone, node: &str, runs: bool) {
     let file = format!("w/{node}/active-opennebula");
     match runs {
-        true => drop(zone.cluster.write_file(&file, "")),
+        true => zone.cluster.write_file(&file, ""),
         false => std::fs::remove_file(zone.cluster.dir.join(file)).expect("it ran"),
     }
 }
