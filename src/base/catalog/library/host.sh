@@ -60,7 +60,8 @@ _process_counts() {
   _kind=$(awk '$1 == "State:" { state = $2 } $1 == "Threads:" { threads = $2 }
     $1 == "NSpid:" { ids[FILENAME] = NF }
     END { if (state == "Z" && threads < 2) print "zombie"
-      else if (ids[ARGV[2]] > ids[ARGV[1]]) print "apart" }' /proc/self/status "/proc/$1/status" 2>/dev/null) || return 0
+      else if (ids[ARGV[2]] > ids[ARGV[1]]) print "apart"
+    }' /proc/self/status "/proc/$1/status" 2>/dev/null) || return 0
   # Kernels before 4.1 have no NSpid.
   if [ -z "$_kind" ] && _ids=$(readlink "/proc/$1/ns/pid" 2>/dev/null); then
     [ "$_ids" = "$(readlink /proc/self/ns/pid)" ] || _kind=apart
