@@ -1,5 +1,7 @@
 # Finds a step by its claim: tells its status, follows it, stops it, reads its output. Follows steps.sh
 # at the first call that needs it. A run without a fault has no such call.
+# The files before it set the variables that it reads.
+# shellcheck shell=sh disable=SC2154
 
 hz_namespace
 hz_find() { # run hash: hz_d, and false when there is no such claim

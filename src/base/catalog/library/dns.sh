@@ -1,3 +1,7 @@
+# shellcheck shell=sh
+# Lists of addresses are split on purpose, to print them on one line.
+# shellcheck disable=SC2086
+
 _dns_question() {
   # SERVER KEY SECONDS WORD...: prints the server's own answer; 126: it has none. KEY may be
   # empty. It selects the view, as for an update. dig would take options from ~/.digrc

@@ -115,7 +115,8 @@ pub fn with_all_called<'c>(first: BTreeSet<usize>, calls: impl Fn(usize) -> &'c 
 fn split(text: &'static str) -> impl Iterator<Item = Function> {
     text.split_inclusive("\n}\n").filter_map(|one| {
         let (name, body) = one.split_once("() {\n")?;
-        Some(Function { name: name.trim(), body: body.strip_suffix("\n}\n")?, calls: OnceLock::new() })
+        // Comments may stand before the first function of a file.
+        Some(Function { name: name.lines().last()?, body: body.strip_suffix("\n}\n")?, calls: OnceLock::new() })
     })
 }
 

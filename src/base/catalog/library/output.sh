@@ -1,3 +1,5 @@
+# shellcheck shell=sh
+
 _output_of() {
   # FUNCTION: runs it, prints its output and keeps that in $_output. Ends the script
   # if it fails. `|| exit` would switch `set -e` off inside it

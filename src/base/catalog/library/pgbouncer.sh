@@ -1,3 +1,7 @@
+# shellcheck shell=sh
+# Lists are split on purpose, and functions reuse variable names. Every supported shell has `test -ef`.
+# shellcheck disable=SC1007,SC2030,SC2031,SC2086,SC3013
+
 _pgbouncer_settings() {
   # CONFIG: its settings and those of the files that it includes, in the order in which
   # PgBouncer reads them, with tabs: SECTION NAME LINE FILE VALUE. The last one counts

@@ -1,3 +1,7 @@
+# shellcheck shell=sh
+# Messages quote commands with backticks.
+# shellcheck disable=SC2016
+
 haproxy_uses_only() {
   # SOCKET BACKEND SERVER: is it up, and are all others in maintenance? Prints those
   # that are not in maintenance, as NAME=STATE
