@@ -128,20 +128,25 @@ _pg_replace() {
   cp -p "$1" "$1.hawiz-new" && printf '%s\n' "$2" >"$1.hawiz-new" && sync "$1.hawiz-new" && mv "$1.hawiz-new" "$1"
 }
 
-# _pg_try_password PASSWORD: prints `right` if a node accepts it for repl_user,
+# _pg_try_password PASSWORD [own]: prints `right` if a node accepts it for repl_user,
 # `wrong` if one asks for a password and none accepts it, and else `unknown`.
+# With `own` this node is asked first, and its `right` is enough.
 _pg_try_password() {
   pg_find || return
   pg_mine=$(_pg_own)
-  pg_x=$(printf '%s\n' "$all_address" | while read -r pg_node pg_address; do
-    pg_trial=$(_pg_towards "$pg_address" "$pg_mine"; printf '%s\n' "user=$repl_user" password= passfile=/nonexistent)
-    case $(_pg_ask "$pg_trial" IDENTIFY_SYSTEM 2>&1) in
-    *"no password supplied"*)
-      if _pg_ask "$pg_trial
-password=$1" IDENTIFY_SYSTEM >/dev/null 2>&1; then echo right; else echo wrong; fi ;;
-    esac &
-  done)
+  if [ -n "${2-}" ] && [ "$(_pg_password_at "$node_address" "$1")" = right ]; then echo right; return; fi
+  pg_x=$(printf '%s\n' "$all_address" | while read -r pg_node pg_address; do _pg_password_at "$pg_address" "$1" & done)
   case $pg_x in *right*) echo right ;; *wrong*) echo wrong ;; *) echo unknown ;; esac
+}
+
+# _pg_password_at ADDRESS PASSWORD: prints `right` or `wrong`, if that server asks for a password.
+_pg_password_at() {
+  pg_trial=$(_pg_towards "$1" "$pg_mine"; printf '%s\n' "user=$repl_user" password= passfile=/nonexistent)
+  case $(_pg_ask "$pg_trial" IDENTIFY_SYSTEM 2>&1) in
+  *"no password supplied"*)
+    if _pg_ask "$pg_trial
+password=$2" IDENTIFY_SYSTEM >/dev/null 2>&1; then echo right; else echo wrong; fi ;;
+  esac
 }
 
 # _pg_password_file: prints the path of the server user's password file.
@@ -186,7 +191,7 @@ _pg_knows_password() {
   pg_file=$(_pg_password_file) && pg_old=$(cat "$pg_file" 2>/dev/null) && pg_all=$(_pg_password_keys) || return 1
   pg_word=$(printf '%s\n' "$pg_old" | sed -E '1!d; s/^(([^:\\]|\\.)*:){4}//; s/\\(.)/\1/g')
   [ "$(printf %s "$pg_old" | _pg_with_password "$pg_all" "$pg_word" right)" = "$pg_old" ] &&
-    [ "$(_pg_try_password "$pg_word")" != wrong ]
+    [ "$(_pg_try_password "$pg_word" own)" != wrong ]
 }
 
 # _pg_has_read FILE: has the server read its configuration since this file was written?

@@ -95,6 +95,7 @@ _pg_link() {
 _pg_leads_to() {
   [ -n "$1" ] || return 1
   [ "$1" != "$2" ] || return 0
+  case $1$2 in *[!0-9.]*) ;; *) return 1 ;; esac
   { getent ahosts "$1" | sed 's/^/a /'; getent ahosts "$2" | sed 's/^/b /'; } |
     awk '$1 == "a" { seen[$2] } $1 == "b" && $2 in seen { found = 1 } END { exit !found }'
 }

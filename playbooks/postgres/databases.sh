@@ -63,7 +63,8 @@ END
 _pg_script_of_databases() {
   pg_names=$(sql "select oid || ' ' || regexp_replace(encode(convert_to(datname, current_setting('server_encoding')), 'hex'), '..', '%\&', 'g')
     from pg_database where datallowconn and datconnlimit <> -2 and oid > $1 and $2 order by oid") || return
-  printf '%s\n' "select \$query\$$(_pg_file_query; _pg_locale_query)\$query\$ file_query,
+  printf '%s\n' "select concat_ws(chr(9), 'has', name, default_version) from pg_available_extensions;" \
+    "select \$query\$$(_pg_file_query; _pg_locale_query)\$query\$ file_query,
     case when pg_is_in_recovery() then '' else \$query\$$(_pg_unlogged_query)\$query\$ end unlogged_query,
     (exists (select from pg_db_role_setting where setconfig::text ~ '_preload_libraries=')
       or current_setting('session_preload_libraries') || current_setting('local_preload_libraries') <> '')::text preloads \\gset"
@@ -77,8 +78,8 @@ _pg_script_of_databases() {
   done
 }
 
-# _pg_ask_databases CONDITION: prints the results of such databases, through one psql: facts, then lines `uses EXTENSION
-# DATABASE`, then `done OID`. A database may be dropped or a table locked meanwhile; it then goes on after the last whole one.
+# _pg_ask_databases CONDITION: prints the results of such databases, through one psql: lines `has EXTENSION VERSION`; then
+# for each one facts, lines `uses EXTENSION DATABASE` and `done OID`. A database may be dropped or a table locked meanwhile; it then goes on after the last whole one.
 _pg_ask_databases() {
   pg_last=0 pg_tries=0
   while :; do
@@ -86,6 +87,7 @@ _pg_ask_databases() {
     pg_said=$(pg_options='-c search_path=pg_catalog -c statement_timeout=0 -c lock_timeout=2s -c jit=off'
       printf '%s\n' "$pg_script" | sql - -f) && pg_tries=''
     printf '%s\n' "$pg_said" | awk '
+      !has_title && /^has\t/ { print; next }
       /^done / { printf "%s", whole $0 "\n"; whole = ""; has_title = 0; next }
       !has_title && sub(/^uses /, "") { title = $0; has_title = 1; next }
       { whole = whole (has_title ? "uses\t" $0 "\t" title : $0) "\n" }'
@@ -96,15 +98,10 @@ _pg_ask_databases() {
   done
 }
 
-# _pg_survey_databases CONDITION: prints the extensions that are installed, and those results.
-_pg_survey_databases() {
-  sql "select concat_ws(chr(9), 'has', name, default_version) from pg_available_extensions" && _pg_ask_databases "$1"
-}
-
 # _pg_notable_databases: prints the oids of the databases that have a fact on this standby, with commas.
 # Each database needs a backend of its own. The primary has the same catalogues, so it is asked only about these.
 _pg_notable_databases() {
-  pg_all=$(_pg_survey_databases true) || return 126
+  pg_all=$(_pg_ask_databases true) || return 126
   printf '%s\n' "$pg_all" | awk -F '\t' '
     $1 == "has" { installed[$2]; next }
     sub(/^done /, "") { if (has_fact) printf "%s,", $0; has_fact = 0; next }
@@ -126,7 +123,7 @@ _pg_database_facts() {
   pg_find || return
   pg_x=
   [ "$node" = "${to-}" ] || pg_x=$(_pg_with_unlogged)
-  pg_all=$(_pg_survey_databases "oid = any ('{$pg_x$1}')") || return 126
+  pg_all=$(_pg_ask_databases "oid = any ('{$pg_x$1}')") || return 126
   printf '%s\n' "$pg_all" | awk -F '\t' -v OFS='\t' '
     $1 == "has" { installed[$2] = $3; next }
     /^done / { next }

@@ -208,7 +208,8 @@ _pg_standby_setting() {
   case ${pg_x##*"
 "} in
   *\\* | *\#*) _pg_setting "$1" ;;
-  "$1 = '"*"'") printf '%s\n' "$pg_x" | sed "\$!d; s/^[^']*'//; s/'\$//; s/''/'/g" ;;
+  "$1 = '"*"'"*"'") printf '%s\n' "$pg_x" | sed "\$!d; s/^[^']*'//; s/'\$//; s/''/'/g" ;;
+  "$1 = '"*"'") pg_x=${pg_x%\'}; printf '%s\n' "${pg_x##*\'}" ;;
   *) _pg_is_unset "$1" || _pg_setting "$1" ;;
   esac
 }

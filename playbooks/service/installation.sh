@@ -4,7 +4,7 @@
 _sv_own_processes() {
   # shellcheck disable=SC2046,SC2086
   _sv_processes $units $(_sv_behind_sockets)
-  [ -n "$units" ] || [ -z "$port" ] || ss -ltnpH "sport = :$port" 2>/dev/null | tr , '\n' | sed -n 's/^pid=//p' | sort -u
+  [ -n "$units" ] || [ -z "$port" ] || _sv_listeners -tn "sport = :$port"
 }
 
 # Copies the lines whose first field is a path that no failover moves. The fields are separated by tabs.
@@ -156,8 +156,7 @@ _sv_named_in_files() {
 
 # _sv_server_fact SOCKET|localhost:PORT: prints a fact if a process listens there that is no part of the service.
 _sv_server_fact() {
-  sv_pids=$(case $1 in /*) ss -xlpH src "$(readlink -f "$1")" ;; *) ss -ltnpH "sport = :${1#*:}" ;; esac 2>/dev/null |
-    tr , '\n' | sed -n 's/^pid=//p') || return 0
+  sv_pids=$(case $1 in /*) _sv_listeners -x src "$(readlink -f "$1")" ;; *) _sv_listeners -tn "sport = :${1#*:}" ;; esac) || return 0
   # With socket activation, systemd listens for a unit that may be the service's own.
   [ -n "$sv_pids" ] && printf '%s\n' "$sv_pids" | grep -qvxF "$(_sv_own_processes; echo 1)" || return 0
   _sv_fact warning "server at $1" listens "the service uses it. Start it on both nodes, or add its unit to \`units\`"

@@ -1,7 +1,7 @@
 """units: kinds of units and folders that ordinary services have. As root. Each case is a system of its own."""
 
 from tests.apps.site import A, B, Site, site
-from tests.support.story import VIP, play
+from tests.support.story import VIP, play, until
 
 # It answers with the lines of its file, after it has added one.
 COUNTER = """import os, socket, sys
@@ -49,6 +49,21 @@ def a_service_behind_a_socket_moves_and_its_socket_is_closed_on_the_standby(host
     hosts.on(A, "systemctl enable -q --now demand.socket; mkdir /var/lib/demand")
     moves_there_and_back(hosts, 8082)
     assert hosts.on(B, "systemctl is-active demand.socket demand.service || :").split() == ["inactive"] * 2
+
+
+def a_second_unit_on_the_standby_is_a_split_brain_only_if_it_writes(hosts: Site) -> None:
+    unit(hosts, "helper.service", "[Service]", "ExecStart=/bin/sh -c '[ ! -e /run/writes ] || exec 3>>/var/lib/pair/lines; exec sleep 9999'")
+    begin(hosts, "pair", 8086, units=["helper", "pair"])
+    hosts.protect()
+    assert add(hosts, 8086) == "1"
+    hosts.hawiz("failover", "--yes")
+    hosts.on(A, "rm -r /etc/systemd/system/helper.service.d; systemctl daemon-reload; systemctl start helper")
+    said = hosts.hawiz("status", code=4, says=f"{A} is not fully inactive")
+    assert "SPLIT BRAIN" not in said and f"hawiz deactivate --on {A}" in said, said
+    hosts.hawiz("failover", "--from", B, "--yes", code=4, says=f"{A} is not inactive")
+    hosts.on(A, "touch /run/writes; systemctl restart helper")
+    until(lambda: hosts.status()["state"] == "split-brain", "the unit that writes counts")
+    hosts.hawiz("deactivate", "--on", A, "--yes")
 
 
 def a_restart_loop_fails_at_once_with_its_last_lines(hosts: Site) -> None:
@@ -105,6 +120,7 @@ def a_unit_that_a_generator_enables_is_set_up(hosts: Site) -> None:
 LONG = [
     a_dynamic_user_with_an_empty_folder_moves,
     a_service_behind_a_socket_moves_and_its_socket_is_closed_on_the_standby,
+    a_second_unit_on_the_standby_is_a_split_brain_only_if_it_writes,
     a_restart_loop_fails_at_once_with_its_last_lines,
     a_database_in_the_folder_refuses_only_a_new_site_and_owners_are_compared,
     the_last_copy_waits_for_a_process_that_outlives_the_service,

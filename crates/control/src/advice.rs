@@ -147,7 +147,11 @@ impl Situation {
             (SystemState::PartlyActive, Some(node), _) => vec![self.activate("Start what is missing", node)],
             (SystemState::NoService, Some(node), _) => {
                 let away = self.fail_over(format!("If {node} cannot be repaired"), node, false);
-                [self.activate("If its address or route is gone", node)].into_iter().chain(away).collect()
+                let repair = match self.lacks_nothing {
+                    true => advice(format!("Repair the server on {node}, then check again"), Command::Status),
+                    false => self.activate("If its address or route is gone", node),
+                };
+                [repair].into_iter().chain(away).collect()
             }
             (SystemState::NoService | SystemState::ServiceUnknown, ..) => vec![check_again()],
             (SystemState::UnfinishedRun | SystemState::PeerUnknown, Some(node), _) if has_run => {
@@ -293,6 +297,7 @@ pub(crate) mod tests {
                 "stopped" => it.work.stopped = Some(("R".into(), "b".into())),
                 "debt" => it.work.debts.push(debt.clone()),
                 "down" => it.service = Some(ServiceAnswer { reach: Reach::No, evidence: String::new() }),
+                "whole" => it.lacks_nothing = true,
                 "unreadable" => it.is_unreadable = true,
                 "conflict" => it.has_conflict = true,
                 "full" => it.alarms.push("/srv on a is full".into()),
@@ -326,6 +331,7 @@ pub(crate) mod tests {
             ("A- unreadable", PeerUnknown, 7, "nodes"),
             ("A? debt", PeerUnknown, 7, "nodes; settle"),
             ("A? down", NoService, 7, "activate --on a --attest b; nodes"),
+            ("AS down whole", NoService, 4, "status; failover --from a"),
             ("-- check-false", CheckFailed, 4, "activate --dryrun"),
             ("?-", Unknown, 7, "failover --from a --unplanned; nodes"),
             ("?S new", Unknown, 7, "failover --from a --unplanned; nodes"),

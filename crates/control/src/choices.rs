@@ -103,6 +103,7 @@ impl Situation {
             choice.label += if has_failed(advice) { " (has failed)" } else { "" };
             choices.push(choice);
         }
+        choices.extend(self.ways_to_older_data(known));
         let has_service_to_move = self.is_healthy() || self.state().0 == SystemState::CheckFailed;
         if known.has_drill && self.is_healthy() {
             choices.push(self.choice("Prove the failover", drill()));
@@ -120,6 +121,20 @@ impl Situation {
             known.has_drill && !known.is_proven && !self.has_findings && !is_among(&drill(), &known.failed);
         choices.insert(if self.is_healthy() && !is_drill_due { 0 } else { choices.len() }, leave);
         Offer { for_person, choices }
+    }
+
+    /// If the node with the newest data does not start and no failover is possible, only a person can give those data up.
+    fn ways_to_older_data(&self, known: &Circumstances) -> Vec<Choice> {
+        let is_last_way = self.state().0 == SystemState::NoActiveNode
+            && self.advice().iter().all(|advice| matches!(advice.command, Command::Activate { .. } | Command::Settle));
+        let last = self.last_active().filter(|last| is_last_way && is_among(&Command::activate(last), &known.failed));
+        let Some(last) = last else { return Vec::new() };
+        let activate = |node: &str| Choice {
+            label: format!("If {last} cannot be repaired: activate {node}"),
+            cost: format!("What only {last} has is lost. The checks may refuse that."),
+            action: Action::Run(Command::activate(node)),
+        };
+        self.inactive().into_iter().filter(|node| *node != last).map(activate).collect()
     }
 
     /// The advice, without what must wait for a node.
@@ -192,6 +207,7 @@ mod tests {
             ("AN setup", "run rejoin --on b; setup all; CheckAgain; Leave", ""),
             ("AS finding setup", "Leave; drill; failover --from a; setup all", ""),
             ("AS down full", "CheckAgain; activate --on a; failover --from a; Leave", "/srv on a is full"),
+            ("AS down whole", "CheckAgain; failover --from a; Leave", "repair the server on a"),
             ("??", "CheckAgain; nodes; Leave", "bring a and b back"),
             ("?S", "failover --from a --unplanned; nodes; CheckAgain; Leave", ""),
             ("AS full", "CheckAgain; failover --from a; Leave", "/srv on a is full"),
@@ -222,6 +238,8 @@ mod tests {
         assert_eq!(first("AN clone", &rejoin, &[]), "run clone --on b");
         assert_eq!(first("AN clone", &[], &rejoin), "CheckAgain");
         assert_eq!(first("AN", &rejoin, &[]), "CheckAgain");
+        let known = Circumstances { failed: vec![Command::activate("a")], ..Default::default() };
+        assert_eq!(words(&situation("NN debt").offer(&known)), "CheckAgain; activate --on a; settle; activate --on b; Leave");
         assert_eq!(first("AA", &[Command::Deactivate("b".into())], &[]), "CheckAgain");
     }
 }

@@ -15,7 +15,7 @@ pub enum Role {
     PartlyActive {
         lacks_only_addresses: bool,
     },
-    /// It does not serve, but has something that `inactive` forbids: a lesser unit, or a standby that could take writes.
+    /// It does not serve, but has something that `inactive` forbids: some of its units, or a standby that could take writes.
     Stray {
         follows: bool,
     },
@@ -126,6 +126,8 @@ pub struct Situation {
     pub checks: Option<LookAnswer>,
     /// `None` if neither playbook nor site file has a check.
     pub service: Option<ServiceAnswer>,
+    /// The service does not answer, although an activation of the active node would change nothing.
+    pub lacks_nothing: bool,
     pub work: Work,
     pub record: Option<SystemRecord>,
     /// What the false checks with `alarm = true` have printed.

@@ -5,6 +5,7 @@
 
 use crate::lag::Lag;
 use crate::situation::{HeldLock, Node, OwnRun, Role, WaysOn, Work};
+use crate::state::SystemState;
 use crate::{Nodes, Plans, Situation, reachable_nodes};
 use hawiz_core::node_client::{Lock, closed};
 use hawiz_core::plan::{
@@ -84,6 +85,11 @@ impl Survey<'_> {
         let asked = last.or(situation.holders().first().copied()).or(situation.unknown().first().copied());
         situation.service = self.ask_service(asked.or(plan.all.first().map(String::as_str)), nodes);
         self.find_missing_parts(&mut situation, files, nodes);
+        if let (SystemState::NoService, Some(node)) = (situation.state().0, situation.active_node()) {
+            let plan = files.plan(Procedure::Activate, Some(node.into()));
+            situation.lacks_nothing =
+                plan.is_ok_and(|plan| inspect::is_in_effect(&plan, nodes.client, nodes.masker.clone()));
+        }
         if let ([active], Some(last), false) =
             (&situation.holders()[..], situation.last_active(), situation.work.is_in_progress())
             && *active != last
@@ -243,6 +249,11 @@ impl Survey<'_> {
         let said =
             self.inspection.looks.iter().find(|look| standby.first().is_some_and(|step| look.step == step.instance));
         let evidence = said.map(|look| look.evidence.clone()).filter(|text| !text.is_empty());
+        // Packages start their units on each node. Some units of a list are not yet the service.
+        let stopped = self.checks_with(&self.plan.proof, node, LookAnswer::Yes);
+        if follows && failed.iter().all(|step| step.checks_unit() && stopped.iter().any(|other| other.id == step.id)) {
+            return Some((Role::Stray { follows: false }, None));
+        }
         (follows && failed.iter().all(|step| all_looks(step, |look| look.kind.is_script())))
             .then_some((Role::Stray { follows }, evidence))
     }

@@ -50,8 +50,7 @@ pub(super) fn run(
         notice.remove();
         let Overview { text, situation, is_proven } = overview?;
         print(&text);
-        let has = |procedure: &str| files.playbook.procedure(procedure).is_some();
-        known.has_failover = has("failover") || has("activate") && has("deactivate");
+        known.has_failover = files.playbook.has_failover();
         (known.has_drill, known.is_proven) = (files.playbook.drill.is_some(), is_proven);
         let exit = situation.state().1;
         if may_be_done && situation.is_healthy() {

@@ -25,7 +25,7 @@ pub(super) fn choose(
         action: Action::Run(Command::Other(words.into())),
     };
     let mut choices = vec![own("Show all checks", "Changes nothing.", "status -v")];
-    if has("failover") || has("activate") && has("deactivate") {
+    if files.playbook.has_failover() {
         choices.push(own("Would a failover work?", "Changes nothing.", "check failover"));
         choices.push(situation.choice("Move the service", Command::failover(situation.active_node(), None, false)));
         choices.push(situation.choice("If a node is lost", Command::failover(None, None, true)));

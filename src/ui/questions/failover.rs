@@ -33,7 +33,7 @@ impl QuestionRenderer {
         };
         short.extend(plan.proof.iter().map(|p| &p.node).filter(is_remarkable).flat_map(|node| self.proof(node, looks)));
         short.extend(self.unrecorded_nodes(plan, looks));
-        let changes = remaining_changes(plan, from, looks);
+        let changes = without_repeats(plan, remaining_changes(plan, from, looks));
         let places: Vec<String> =
             changes.iter().map(|(step, _)| harmless(&location(&step.place, Some(looks))).into()).collect();
         let wide = places.iter().map(|place| display_width(place)).max().unwrap_or(0).min(self.width / 4);
@@ -112,6 +112,19 @@ pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) 
         }
     }
     changes
+}
+
+/// A procedure that is used twice finds its change done the second time, unless another one has ended its effect.
+fn without_repeats<'p>(plan: &Plan, changes: Vec<(&'p Step, bool)>) -> Vec<(&'p Step, bool)> {
+    let mut kept: Vec<(&Step, bool)> = Vec::new();
+    for (step, is_certain) in changes {
+        let is_same = |other: &Step| other.place == step.place && other.title == step.title && other.done() == step.done();
+        let last = kept.iter().rfind(|(earlier, _)| is_same(earlier) || plan.reverses(earlier, step));
+        if !last.is_some_and(|(last, was_certain)| *was_certain && is_same(last) && step.done().is_some()) {
+            kept.push((step, is_certain));
+        }
+    }
+    kept
 }
 
 fn way_back(plan: &Plan, changes: &[(&Step, bool)]) -> Vec<String> {

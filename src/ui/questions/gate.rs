@@ -51,6 +51,14 @@ impl<'a> GateStage<'a> {
         };
         GateStage { plan, stage, looks, steps: stage.steps.iter().map(status).collect() }
     }
+    /// Those that the run is expected to make.
+    fn changes(&self) -> Vec<&'a Step> {
+        let is_planned = |(step, status): &&(&Step, StepStatus)| {
+            *status == StepStatus::Change
+                || (step.is_change() && matches!(status, StepStatus::NotYet | StepStatus::Planned))
+        };
+        self.steps.iter().filter(is_planned).map(|(step, _)| *step).collect()
+    }
     fn title(&self, step: &Step) -> String {
         title(&step.title, self.plan, Some(self.looks))
     }
@@ -82,13 +90,11 @@ impl QuestionRenderer {
         short.extend(self.totals(&gate).into_iter().filter(|_| plan.sandbox().is_none()));
         let room = most_lines.saturating_sub(short.len());
         let steps = self.steps(&gate, room);
-        // A point of no return has named its change already.
-        let told = short.join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
-        let is_told = |line: &String| {
-            let title = line.trim_start().strip_prefix(self.marks().change).map(str::trim);
-            title.is_some_and(|title| told.contains(&format!("POINT OF NO RETURN: {title}: ")))
+        // A point of no return has named its change already, and there is no command to show.
+        let is_told = |step: &Step| {
+            matches!(step.undo(), Some(Undo::NoReturn(_))) && Known::new(plan, step, Some(looks)).change(step).is_none()
         };
-        if !matches!(&steps[..], [only] if is_told(only)) {
+        if !(steps.len() == 1 && plan.sandbox().is_none() && matches!(gate.changes()[..], [only] if is_told(only))) {
             short.extend(steps);
         }
         let view = stage_text(plan, stage, looks, &Style { verbose: 1, ..self.style() });
@@ -122,11 +128,7 @@ impl QuestionRenderer {
     /// As many steps as fit: first those that refuse, then the changes with their commands. Counts the rest.
     fn steps(&self, gate: &GateStage<'_>, room: usize) -> Vec<String> {
         let refusals = self.refusals(gate);
-        let is_planned = |(step, status): &&(&Step, StepStatus)| {
-            *status == StepStatus::Change
-                || (step.is_change() && matches!(status, StepStatus::NotYet | StepStatus::Planned))
-        };
-        let changes: Vec<&Step> = gate.steps.iter().filter(is_planned).map(|(step, _)| *step).collect();
+        let changes = gate.changes();
         if changes.is_empty() && refusals.is_empty() {
             return self.checks(gate);
         }

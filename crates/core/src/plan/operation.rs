@@ -71,6 +71,10 @@ impl Operation {
     pub fn prints_full_state(&self) -> bool {
         self.concerns(&[Subject::Address, Subject::Mount, Subject::Link])
     }
+    /// Checks whether a unit runs.
+    pub fn checks_unit(&self) -> bool {
+        self.does(Verb::Asks, &[Subject::Unit])
+    }
     /// Checks where an address is.
     pub fn checks_address(&self) -> bool {
         self.does(Verb::Asks, &[Subject::Address, Subject::FreeAddress])

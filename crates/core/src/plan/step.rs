@@ -200,6 +200,11 @@ impl Step {
         !matches!(self.what, StepKind::Check(_))
     }
 
+    /// Whether it checks that a unit runs, or does not.
+    pub fn checks_unit(&self) -> bool {
+        matches!(&self.what, StepKind::Check(check) if check.looks.iter().all(|(_, look)| look.kind.checks_unit()))
+    }
+
     /// The run-time values that its commands need, except `before`.
     pub fn runtime_vars(&self) -> Vec<&RuntimeVar> {
         let mut all: Vec<&RuntimeVar> = Vec::new();

@@ -144,8 +144,14 @@ pub fn possible_loss(plan: &Plan, statuses: &PeerStatuses) -> Option<String> {
 pub fn check_failover(plan: &Plan, statuses: &PeerStatuses, last: Option<&str>) -> Result<(), FailoverRefusal> {
     let (Some(from), Some(to)) = (plan.source(), plan.target.as_deref()) else { return Ok(()) };
     let unplanned = plan.lost_node().is_some();
-    refuse_two_active(statuses)?;
     let active = active_nodes(statuses);
+    // One of several units may be all that runs there. Only `status` has the checks that tell.
+    let has_units = plan.proof.iter().any(|proof| proof.steps.iter().filter(|step| step.checks_unit()).count() > 1);
+    if let Some((other, why)) = active.iter().find(|(node, _)| *node != from).filter(|_| active.len() > 1 && has_units) {
+        let why = format!("{other} is not inactive ({why}). That is a stray part of the service, or a SPLIT BRAIN");
+        return refusal(why, Hint::command("see which, and what helps", SuggestedCommand::Status));
+    }
+    refuse_two_active(statuses)?;
     if let Some((_, why)) = active.iter().find(|(n, _)| *n == to) {
         return Err(refuse_already_active(to, why));
     }

@@ -114,6 +114,12 @@ pub fn missing_parts(plan: &Plan, is_suspect: bool, client: &mut dyn NodeClient,
     looks
 }
 
+/// Whether it is certain that a run of this plan would change nothing.
+pub fn is_in_effect(plan: &Plan, client: &mut dyn NodeClient, masker: Masker) -> bool {
+    plan.steps().filter(|step| step.is_change()).all(|step| step.done().is_some())
+        && missing(plan, client, masker, Step::is_change).is_empty()
+}
+
 /// What the target of this `setup` lacks. A `setup` may also start and stop the service; that is no part of what lasts.
 pub fn missing_setup(plan: &Plan, is_active: bool, client: &mut dyn NodeClient, masker: Masker) -> Vec<LookTaken> {
     let history = History { plan, state: &RunState::default() };

@@ -438,6 +438,11 @@ impl Playbook {
     pub fn procedure(&self, name: &str) -> Option<&[Stage]> {
         self.procedures.iter().find(|(n, _)| n.value == name).map(|(_, stages)| stages.as_slice())
     }
+    /// Whether it has a failover: its own, or the default one.
+    pub fn has_failover(&self) -> bool {
+        let has = |name: &str| self.procedure(name).is_some();
+        has("failover") || has("activate") && has("deactivate")
+    }
     /// Whether a procedure, or one that it uses, has a step that is not a check.
     pub fn has_changes(&self, name: &str) -> bool {
         let (mut seen, mut open) = (HashSet::new(), vec![name]);
