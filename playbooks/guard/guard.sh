@@ -10,8 +10,10 @@ _guard_login() {
   fi
   guard_port=$(printf '%s\n' "$guard_sshd" | awk '$1 == "port" { print $2; exit }')
   guard_files=$(printf '%s\n' "$guard_sshd" | sed -n 's/^hostkey \(.*\)/\1.pub/p' | sort -r)
+  # In FIPS mode sshd has no Ed25519.
+  guard_unfit=$(printf '%s\n' "$guard_sshd" | awk '/^(hostkeyalgorithms|pubkeyaccepted)/ && !/[ ,]ssh-ed25519(,|$)/ { print "ssh-ed25519"; exit }')
   for guard_file in $(echo "$guard_files" | grep ed25519 || :) $guard_files /etc/ssh/ssh_host_ed25519_key.pub; do
-    if [ -r "$guard_file" ] && read -r guard_type guard_key guard_x <"$guard_file"; then
+    if [ -r "$guard_file" ] && read -r guard_type guard_key guard_x <"$guard_file" && [ "$guard_type" != "$guard_unfit" ]; then
       echo "$guard_user,${guard_port:-22},$guard_type,$guard_key"
       return 0
     fi
@@ -62,6 +64,7 @@ _guard_remove() {
     case $guard_file in *.conf) rmdir "${guard_file%/*}" 2>/dev/null || : ;; esac
   done
   rmdir /etc/hawiz/guard /etc/hawiz 2>/dev/null || :
+  _disk_flush /etc/systemd/system/*.d /etc/hawiz
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
 }
 

@@ -61,11 +61,11 @@ _my_wanted() {
 }
 
 # _my_rewrite FIRST LAST NAME...: writes hawiz's file without these settings, and with the lines FIRST and LAST around the others. A promotion waits
-# for it, so it starts only one program. master_retry_count lets a standby wait for its primary for ever, and marks the end of this file
+# for it, so no program reads the file. master_retry_count lets a standby wait for its primary for ever, and marks the end of this file
 # among the options of all files.
 _my_rewrite() {
   my_find || return
-  (umask 022 && my_first=$1 my_last=$2 && shift 2 && {
+  my_text=$(my_first=$1 my_last=$2 && shift 2 && {
     printf '%s\n' '# hawiz writes this file' '[mysqld]' ${my_first:+"$my_first"} || exit
     if [ -e "$my_settings" ]; then
       while IFS= read -r my_x || [ -n "$my_x" ]; do
@@ -75,7 +75,8 @@ _my_rewrite() {
       done <"$my_settings" || exit
     fi
     printf '%s\n' ${my_last:+"$my_last"} 'master_retry_count = 2147483647'
-  } >"$my_settings.new") && mv "$my_settings.new" "$my_settings"
+  }) || return
+  printf '%s\n' "$my_text" | (umask 022 && _disk_write "$my_settings")
 }
 
 # my_keep NAME [VALUE]: stores a setting for the next start; without VALUE it removes the setting.
@@ -123,7 +124,7 @@ _my_keeps_role() {
 # _my_can_keep: can hawiz's file be written? It is found out before a server stops.
 _my_can_keep() {
   my_find || return
-  if [ ! -w "${my_settings%/*}/" ] || [ -d "$my_settings.new" ] || { [ -e "$my_settings" ] && [ ! -w "$my_settings" ]; }; then
+  if [ ! -w "${my_settings%/*}/" ] || [ -d "$my_settings.hawiz-new" ] || { [ -e "$my_settings" ] && [ ! -w "$my_settings" ]; }; then
     echo "hawiz cannot write $my_settings on $node, where it stores the role" >&2
     return 1
   fi

@@ -98,6 +98,7 @@ _my_keep_aside() {
   if my_x=$(_my_objects) && [ -z "$my_x" ] || ! _my_has_room "$my_need"; then return 0; fi
   my_file=$(_my_aside)-$(date -u +%Y%m%dT%H%M%SZ).sql.gz
   (umask 077 && set -C && _my_dump ${node_defaults:+"--defaults-file=$node_defaults"} --force | gzip -1 >"$my_file") || return
+  _disk_flush "$my_file"
   echo "note: what $node had is in $my_file. Delete it when you no longer need it" >&2
 }
 
@@ -151,7 +152,7 @@ _my_copy() {
   my_state=$(_my_state_at "$my_place" "$my_said")
   printf '%s\n' "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) reset master; set global gtid_binlog_state = '$my_state';" \
     "set global gtid_slave_pos = '$my_place';" "change master to master_host = '$my_lead', master_port = $port, master_use_gtid = slave_pos,
-    master_delay = $link_delay, $my_new;" | sql
+    master_delay = $link_delay, $my_new;" | _my_secret_sql
 }
 
 # _my_is_whole: has this node each database, table, view, routine, trigger and event of the primary?

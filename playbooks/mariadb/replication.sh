@@ -217,7 +217,7 @@ _my_connect() {
   { echo "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) stop slave;"
     [ "$1" = "$link_applied" ] || echo "set global gtid_slave_pos = '$1';"
     printf 'change master to master_host = %s, master_port = %s, master_use_gtid = slave_pos%s;\n' "$(_my_text "$2")" "$3" "${4:+, $4}"
-    echo "start slave;"; } | sql
+    echo "start slave;"; } | _my_secret_sql
 }
 
 # _my_await_link: waits until this node follows.

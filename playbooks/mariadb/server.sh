@@ -6,8 +6,13 @@ _my_client() {
   _my_is_awake || return 126
   { my_remarks=$(exec mariadb ${node_defaults:+"--defaults-file=$node_defaults"} --connect-timeout=20 --skip-ssl --skip-table --skip-vertical \
     --skip-force "$@" 2>&1 >&3) && return; } 3>&1
-  # Its remarks about the configuration would hide the cause.
-  printf '%s\n' "$my_remarks" | sed '/^Info: /d; /^Warning: /d' >&2
+  # Its remarks about the configuration would hide the cause. The statement that it repeats may hold a password or a row.
+  printf '%s\n' "$my_remarks" | awk -v "hides=${my_has_secret-}" '
+    /^ERROR / { is_statement = 0 }
+    /^--------------$/ { is_statement = 1 }
+    is_statement || /^(Info|Warning): / { next }
+    hides && sub(/\047.*/, "...") { print; exit }
+    { print }' >&2
   return 126
 }
 
@@ -21,6 +26,9 @@ _my_is_awake() {
 
 # sql [TEXT]: at this node's own server; without TEXT from standard input. If the server does not answer, the result is unknown.
 sql() { _my_client -NB ${1+-e "$1"}; }
+
+# _my_secret_sql: the same for standard input with a password, which an error may quote.
+_my_secret_sql() { (my_has_secret=1; _my_client -NB); }
 
 # _my_raw TEXT: the same for names of any alphabet, and for results that are statements.
 _my_raw() { _my_client --default-character-set=utf8mb4 --raw -NB -e "set sql_mode = ''; $1"; }

@@ -78,7 +78,7 @@ _my_restart() {
   my_start || {
     my_failed=1
     echo "MariaDB does not start with the new settings, and gets its former ones back" >&2
-    printf '%s\n' "$1" >"$my_settings" && my_start || return
+    printf '%s\n' "$1" | _disk_write "$my_settings" && my_start || return
   }
   printf '%s\n' "set sql_mode = ''; $my_again $my_resume" | _my_client --default-character-set=utf8mb4 --force >/dev/null 2>&1 || :
   return "$my_failed"
@@ -126,7 +126,7 @@ _my_password_fits() {
   IFS= read -r my_word
   [ "${#my_word}" -le 96 ] || { echo "MariaDB's replication allows a password of 96 characters at most" >&2; return 1; }
   [ "${#my_word}" -le 41 ] || echo "note: some versions of MariaDB cut the password of a replication to 41 characters at a restart" >&2
-  my_x=$(sql <<END
+  my_x=$(_my_secret_sql <<END
 set sql_log_off = 1, sql_mode = '', slow_query_log = 0;
 select coalesce(max(authentication_string = concat('*', upper(sha1(unhex(sha1($(_my_text "$my_word"))))))), 1) from mysql.user
 where user = $(_my_text "$repl_user") and plugin = 'mysql_native_password';
@@ -161,7 +161,13 @@ _my_knows_password() {
 # _my_write_login: reads the password, and writes the login file.
 _my_write_login() {
   IFS= read -r my_word
-  (umask 077 && mkdir -p "${node_login%/*}" && _my_login_text >"$node_login.new") && mv "$node_login.new" "$node_login"
+  my_text=$(_my_login_text) && _my_store_login "$my_text"
+}
+
+# _my_store_login TEXT: makes it the login file.
+_my_store_login() {
+  (umask 077 && mkdir -p "${node_login%/*}" && { [ ! -e "$node_login" ] || chmod go= "$node_login"; } &&
+    printf '%s\n' "$1" | _disk_write "$node_login")
 }
 
 # _my_has_user: is there a user of that name who may replicate?
@@ -174,7 +180,7 @@ _my_has_user() {
 _my_create_user() {
   my_word=$(sed -n 's/^password = //p' "$node_login") && my_name="$(_my_text "$repl_user")@'%'" || return
   printf '%s\n' "set sql_log_off = 1, sql_mode = '';" "create user if not exists $my_name identified by $my_word;" \
-    "grant replication slave, binlog monitor, reload, process, select, show view, trigger, event, lock tables on *.* to $my_name;" | sql
+    "grant replication slave, binlog monitor, reload, process, select, show view, trigger, event, lock tables on *.* to $my_name;" | _my_secret_sql
 }
 
 # _my_is_unused: is this a new server, without data, standbys and the address?

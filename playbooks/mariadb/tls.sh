@@ -9,7 +9,7 @@ _my_kept_tls() { sed -n '/^ssl/p' "$node_login" 2>/dev/null | paste -s -d '|' -;
 # _my_keep_tls OPTIONS: stores them, unless they are empty or `setup` has not made the file yet.
 _my_keep_tls() {
   [ -n "$1" ] && [ -e "$node_login" ] && [ "$1" != "$(_my_kept_tls)" ] || return 0
-  (umask 077 && { sed '/^ssl/d' "$node_login" && printf '%s\n' "$1" | tr '|' '\n'; } >"$node_login.new") && mv "$node_login.new" "$node_login"
+  my_text=$(sed '/^ssl/d' "$node_login" && printf '%s\n' "$1" | tr '|' '\n') && _my_store_login "$my_text"
 }
 
 # _my_tls_options OPTIONS: prints them for CHANGE MASTER, each after a comma.

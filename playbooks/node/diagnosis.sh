@@ -14,8 +14,8 @@ _node_last_log() {
   if [ -s "${2-}" ]; then log_place=$2; elif [ -z "$log_state" ]; then return 0; fi
   {
     echo "${1:-the server} is ${log_state:-down}; the end of $log_place:"
-    # A failed statement may quote a password.
+    # A failed statement or a wrong line of a configuration may quote a password.
     if [ -s "${2-}" ]; then tail -n 20 "$2"; else _node_own_log "$1"; fi |
-      grep -aivE 'passw|secret|identified|^[[:space:]]*$' | tail -n 4
+      grep -aivE 'passw|secret|identified|>>> .*(pass|auth|user)|^[[:space:]]*$' | tail -n 4
   } | sed 's/^/note: /' >&2
 }

@@ -124,8 +124,8 @@ _pg_add_rules() {
 
 # _pg_replace FILE TEXT: gives the file this text; its owner and mode stay.
 _pg_replace() {
-  set -- "$(readlink -f "$1")" "$2"
-  cp -p "$1" "$1.hawiz-new" && printf '%s\n' "$2" >"$1.hawiz-new" && sync "$1.hawiz-new" && mv "$1.hawiz-new" "$1"
+  [ -e "$1" ] || { echo "$1 does not exist" >&2; return 1; }
+  printf '%s\n' "$2" | _disk_write "$1"
 }
 
 # _pg_try_password PASSWORD [own]: prints `right` if a node accepts it for repl_user,

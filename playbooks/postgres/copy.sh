@@ -199,12 +199,12 @@ _pg_rewind() {
   _pg_entries "$pg_data" | while read -r pg_name; do
     case $pg_name in log | pg_log | *.log) ;; *) _pg_is_data "$pg_name" || printf './%s\n' "$pg_name" ;; esac
   done | (umask 077; tar -cf "$pg_saved.new" -C "$pg_data" -T -) || return
-  sync "$pg_saved.new" && mv "$pg_saved.new" "$pg_saved" || return
+  _disk_flush "$pg_saved.new" && mv "$pg_saved.new" "$pg_saved" && _disk_flush "$pg_saved" || return
   pg_done=0
   rewind --progress || pg_done=$?
   _pg_restore_own || return
   [ "$pg_done" = 0 ] || return "$pg_done"
-  as_pg touch "$pg_data/standby.signal"
+  _pg_make_standby
 }
 
 # _pg_restore_own: puts back the files that a rewind has replaced, also after it
@@ -234,7 +234,7 @@ _pg_keep_lost_wal() {
   if [ "$(_pg_free "$pg_old")" -lt $((2 * $# * pg_size / 1024)) ]; then
     echo "note: $node has no room to keep the WAL that is lost" >&2; return 0
   fi
-  mkdir -m 700 "$pg_old" && cp -p "$@" "$pg_old" || return
+  mkdir -m 700 "$pg_old" && cp -p "$@" "$pg_old" && _disk_flush "$pg_old"/* "$pg_old" || return
   echo "note: the WAL that only $node had is kept in $pg_old. Remove it when nobody needs it" >&2
 }
 
@@ -387,12 +387,12 @@ _pg_install_copy() {
   if [ -n "$pg_wal" ]; then _pg_move "$pg_wal/hawiz-new" "$pg_wal" && rm "$pg_new/pg_wal" || return; fi
   # These lines are from the time when the primary was a standby.
   as_pg sed -i -E '/^[[:space:]]*primary_(conninfo|slot_name)[[:space:]=]/d' "$pg_new/postgresql.auto.conf" || return
-  as_pg touch "$pg_data/standby.signal" || return
+  _pg_make_standby || return
   _pg_entries "$pg_new" | while read -r pg_name; do
     if [ "$pg_name" = PG_VERSION ]; then continue
     elif [ ! -e "$pg_data/$pg_name" ] && [ ! -L "$pg_data/$pg_name" ]; then mv "$pg_new/$pg_name" "$pg_data/" || exit
     elif _pg_is_data "$pg_name" && [ -d "$pg_new/$pg_name" ]; then _pg_move "$pg_new/$pg_name" "$pg_data/$pg_name" || exit
     fi
   done || return
-  sync -f "$pg_data" && mv "$pg_new/PG_VERSION" "$pg_data/" && rm -rf "$pg_new"
+  sync -f "$pg_data" && mv "$pg_new/PG_VERSION" "$pg_data/" && rm -rf "$pg_new" && _disk_flush "$pg_new"
 }

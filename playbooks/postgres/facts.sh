@@ -9,9 +9,12 @@ _pg_fact() { printf '%s\t%s\t%s%s\n' "$1" "$2" "$3" "${4:+	$4}"; }
 _pg_facts() {
   pg_find && pg_place=$(_pg_position) || return 126
   # The settings of hawiz's own session must not hide the server's, so they are made after the first query.
-  pg_all=$(pg_options=''
-    { _pg_setting_query; echo 'set statement_timeout = 0; set jit = off;'; _pg_role_query "$pg_place"; _pg_rule_query; _pg_own_query; } |
-      sql - -f) || return 126
+  pg_script=$(_pg_setting_query; echo 'set statement_timeout = 0; set jit = off;'; _pg_role_query "$pg_place"; _pg_rule_query; _pg_own_query)
+  # A standby may cancel a query to replay WAL.
+  for pg_attempt in 1 2 3; do
+    pg_all=$(pg_options=''; [ "$pg_attempt" = 3 ] || exec 2>/dev/null; printf '%s\n' "$pg_script" | sql - -f) && break
+    [ "$pg_attempt" != 3 ] || return 126
+  done
   pg_x=$(printf '%s\n' "$pg_all" | sed '1,/^own$/d')
   printf '%s\n' "$pg_all" | sed '/^own$/,$d'
   { read -r pg_tls pg_wal_size; IFS= read -r pg_certificate; IFS= read -r pg_archive; pg_restore=$(cat); } <<END

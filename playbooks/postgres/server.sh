@@ -148,7 +148,13 @@ _pg_ids() {
 # _pg_write FILE: replaces the file by standard input, for the server's user only.
 _pg_write() {
   # shellcheck disable=SC2016
-  as_pg sh -c 'umask 077; cat >"$1.new" && sync "$1.new" && mv "$1.new" "$1"' sh "$(readlink -f "$1")"
+  as_pg sh -c 'umask 077; dd of="$1.new" conv=fsync status=none && mv "$1.new" "$1"' sh "$(readlink -f "$1")" &&
+    _disk_flush "$(readlink -f "$1")"
+}
+
+# _pg_make_standby: from now on the server starts as a standby.
+_pg_make_standby() {
+  as_pg touch "$pg_data/standby.signal" && _disk_flush "$pg_data/standby.signal"
 }
 
 # _pg_setting NAME: prints a setting as the files have it, whether or not a
@@ -157,7 +163,10 @@ _pg_setting() {
   pg_find || return
   # A new node may have its configuration and no data folder yet.
   if [ -d "$pg_data" ]; then set -- "$1" "$pg_data"; else set -- "$1" "${pg_conf%/*}"; fi
-  "$pg_bin/postgres" -C "$1" -D "$2" -c "config_file=$pg_conf" || return 126
+  { pg_complaint=$("$pg_bin/postgres" -C "$1" -D "$2" -c "config_file=$pg_conf" 2>&1 >&3) && return; } 3>&1
+  # It quotes the line that it cannot read.
+  printf '%s\n' "$pg_complaint" | sed 's/, near token .*//; s/password *=.*/password=.../' >&2
+  return 126
 }
 
 # _pg_is_unset PATTERN: is it certain that no file sets a name that begins so?
@@ -306,6 +315,24 @@ sql() {
   _node_is_awake "$pg_master" || return 126
   # A standby answers nothing in serializable mode, which may be the default.
   pg_x='-c default_transaction_isolation=read\\ committed'
+  if [ $# = 1 ] && [ -e "$pg_data/standby.signal" ]; then _pg_despite_replay _pg_query "$pg_x -c lc_messages=C" "$1"; else _pg_query "$pg_x" "$@"; fi
+}
+
+# _pg_despite_replay COMMAND...: runs it again if the standby has cancelled its query to replay WAL.
+_pg_despite_replay() {
+  for pg_attempt in 1 2 3 4 5; do
+    pg_code=0
+    { pg_trouble=$("$@" 2>&1 >&3) || pg_code=$?; } 3>&1
+    case $pg_code,$pg_trouble in [!0]*"conflict with recovery"*) ;; *) break ;; esac
+  done
+  [ -z "$pg_trouble" ] || printf '%s\n' "$pg_trouble" >&2
+  return "$pg_code"
+}
+
+# _pg_query OPTIONS TEXT [-f]: at the port and socket that `sql` has found.
+_pg_query() {
+  pg_x=$1
+  shift
   set -- -XAtqw -v ON_ERROR_STOP=1 -h "${pg_socket:-localhost}" -p "$pg_port" "${2--c}" "$1" \
     -d "dbname=postgres connect_timeout=30 options='${pg_options--c statement_timeout=0 -c jit=off} $pg_x'"
   _pg_as_client "$pg_bin/psql" -U postgres "$@" && return
@@ -404,7 +431,7 @@ _pg_start() {
 }
 
 # _pg_cause: reads the end of a log, and tells why the server did not start.
-_pg_cause() { grep -E '(FATAL|PANIC|DETAIL|Error): |could not|invalid|unrecognized' | tail -n 3 >&2 || :; }
+_pg_cause() { grep -E '(FATAL|PANIC|DETAIL|Error): |could not|invalid|unrecognized' | sed 's/password *=.*/password=.../' | tail -n 3 >&2 || :; }
 
 # _pg_guards UNIT: prints the names of the boot guards of this unit.
 _pg_guards() {

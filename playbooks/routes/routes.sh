@@ -18,7 +18,7 @@ _route_kept_for() {
 # Records that time before the TTL is lowered. The name server does not tell it afterwards.
 _route_remember_ttl() {
   route_file=$(_route_ttl_file) route_seconds=$(_route_kept_for)
-  { (umask 077 && mkdir -p "${route_file%/*}") && echo $(($(date +%s) + route_seconds + 1)) >"$route_file"; } ||
+  { (umask 077 && mkdir -p "${route_file%/*}") && echo $(($(date +%s) + route_seconds + 1)) | _disk_write "$route_file"; } ||
     echo "note: a failover in the next $route_seconds s would not wait for the former TTL" >&2
 }
 

@@ -70,7 +70,7 @@ _sv_block() {
   sv_file=$(_sv_block_file "$1")
   (umask 022 && mkdir -p "${sv_file%/*}" &&
     printf '%s\n' "# Another node has the data of $name. Remove this file to let the unit start here." '[Unit]' \
-      'ConditionPathExists=!/' >"$sv_file")
+      'ConditionPathExists=!/' | _disk_write "$sv_file")
   systemctl daemon-reload
   echo "note: $sv_file stays on $node, and keeps $1 down" >&2
 }

@@ -4,6 +4,25 @@ _sv_copier() {
   HAWIZ_COPY_CHOICE=$copy_choice sh "/etc/hawiz/folders/$name/copier" "$@"
 }
 
+# _sv_timer_has_not_failed NODE: the first copy to a node is repeated through the timer's unit.
+_sv_timer_has_not_failed() {
+  sv_file=/var/lib/hawiz-folders/$name/failed.$1
+  [ -s "$sv_file" ] || return 0
+  echo "a login can copy, but hawiz-copy-$name.service cannot: $(cat "$sv_file")" >&2
+  return 1
+}
+
+# _sv_try_logins LINES: warns if a copy could not log in from or to the target. LINES are `NODE yes` for the nodes that are set up.
+_sv_try_logins() {
+  [ -e "/etc/hawiz/folders/$name/known_hosts" ] || return 0
+  for sv_peer in $(printf '%s\n' "$1" | sed -n 's/ yes$//p'); do
+    case $target in "$node" | "$sv_peer") [ "$sv_peer" != "$node" ] || continue ;; *) continue ;; esac
+    # A node that was set up without the other one gets its key at its next `setup`.
+    grep -q "^$sv_peer " "/etc/hawiz/folders/$name/known_hosts" || continue
+    sv_said=$(_sv_copier reach "$sv_peer" 2>&1) || echo "warning: $(printf '%s\n' "$sv_said" | tr -d '\r' | tail -n 2 | paste -s -d ' ' -)" >&2
+  done
+}
+
 # Whether the copier is newer than that of hawiz 0.1, which lacks some orders.
 _sv_copier_is_current() { grep -qs '^EDITION=' "/etc/hawiz/folders/$name/copier"; }
 

@@ -3,9 +3,17 @@
 _sv_drbd_state() {
   sv_link=$(drbdadm cstate "$drbd_resource" 2>/dev/null | sed 's/^Verify[ST]$/Connected/' | sort -u | paste -s -d ' ' -)
   sv_disks=
+  case " $sv_link " in ' Connected ') ;; *' Connected '*) if _sv_drbd_has_its_peer; then sv_link=Connected; fi ;; esac
   if [ -z "$sv_link" ]; then echo "$drbd_resource is not up"; return; fi
   sv_disks=$(drbdadm dstate "$drbd_resource" 2>/dev/null | cut -d / -f 1 | sort -u | paste -s -d ' ' -)
   echo "$sv_link, $sv_disks"
+}
+
+# Whether the peer that counts is connected: the primary, or the other node of a failover. DRBD 9 may have a third, absent one.
+_sv_drbd_has_its_peer() {
+  drbdsetup status "$drbd_resource" 2>/dev/null | awk -v "from=${from:-}" -v "to=${to:-}" '
+    NR > 1 && $2 ~ /^role:/ { sub(/[.].*/, "", $1); if ($2 == "role:Primary" || $1 == from || $1 == to) found = 1 }
+    END { exit !found }'
 }
 
 # Whether this node has each write of the primary, as far as it knows.

@@ -14,9 +14,10 @@ _sv_link_ends() {
   sv_missing=$(realpath -m / >/dev/null 2>&1 && echo -m) || :
   printf '%s\n' "${folders:-$mount}" | while IFS= read -r sv_folder; do
     # shellcheck disable=SC2016
-    (cd "$sv_folder" 2>/dev/null || { [ ! -e "$sv_folder" ] || echo "find: cannot enter $sv_folder"; exit 0; }
-      LC_ALL=C find . \( -path ./.hawiz -o -path ./lost+found \) -prune -o -type l \
-        -exec sh -c 'realpath $0 "$@" 2>/dev/null || :' "$sv_missing" {} + 2>&1) || :
+    set -- sh -c 'cd "$0" 2>/dev/null || { [ ! -e "$0" ] || { echo "find: cannot enter $0" >&2; exit 1; }; exit 0; }
+      LC_ALL=C find . \( -path ./.hawiz -o -path ./lost+found \) -prune -o -type l -exec sh -c "$2" "$1" {} +' \
+      "$sv_folder" "$sv_missing" 'realpath $0 "$@" 2>/dev/null || :'
+    if [ "$data" = shared ]; then _sv_in_share "$sv_folder" "$@"; else "$@"; fi 2>&1 || :
   done
 }
 

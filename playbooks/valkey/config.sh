@@ -166,14 +166,14 @@ _kv_real_file() {
 _kv_edit() {
   kv_file=$(_kv_real_file "$1") || return
   shift
-  sed -i "$@" "$kv_file" && sync "$kv_file" "${kv_file%/*}/"
+  kv_edited=$(sed "$@" "$kv_file") && printf '%s\n' "$kv_edited" | _disk_write "$kv_file"
 }
 
 # _kv_append LINE: adds a setting to the end of the configuration, where it overrides the others. No command line shows it.
 _kv_append() {
   kv_file=$(_kv_real_file "$kv_conf") || return
   if [ -n "$(tail -c 1 "$kv_file")" ]; then set -- "$kv_nl$1"; fi
-  printf '%s\n' "$1" >>"$kv_file" && sync "$kv_file"
+  printf '%s\n' "$1" >>"$kv_file" && _disk_flush "$kv_file"
 }
 
 # _kv_aim: sets kv_upstream to the arguments of REPLICAOF. Without a virtual IP and a known primary that is a closed port: the server

@@ -52,7 +52,7 @@ _kv_drill_start() {
   kv_file=$(kv_set logfile /dev/null) kv_lines=$(grep -sc '' "$kv_file") || :
   if ! { kv_start && kv_loaded; }; then
     { journalctl -q -o cat -u "$kv_unit"; tail -n "+$((kv_lines + 1))" "$kv_file"; } 2>/dev/null |
-      grep -iE "fatal|error|can't|denied|could not|>>>" | tail -n 3 >&2
+      grep -iE "fatal|error|can't|denied|could not|>>>" | sed -E "s/(>>> '(requirepass|masterauth|primaryauth|user|tls-[a-z-]*pass))[[:space:]].*/\1 ...'/" | tail -n 3 >&2
     return 1
   fi
   kv_now=$(kv_info) || return

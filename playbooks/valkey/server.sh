@@ -60,7 +60,8 @@ kv_do() {
   while [ -n "$kv_sent" ]; do
     case $kv_rest in
       OK*) kv_rest=${kv_rest#*"$kv_nl"} kv_sent=${kv_sent#*"$kv_nl"} ;;     # also "OK Already connected to specified master"
-      *) kv_rest=${kv_rest%%"$kv_nl"*}; printf '%s\n' "${kv_rest:-the server does not answer}" >&2; return 1 ;;
+      # The error about a disabled command quotes its arguments, which may be a password.
+      *) kv_rest=${kv_rest%%"$kv_nl"*} kv_rest=${kv_rest%%, with args*}; printf '%s\n' "${kv_rest:-the server does not answer}" >&2; return 1 ;;
     esac
   done
 }
@@ -70,7 +71,7 @@ _kv_why() {
   case $1 in
     *NOAUTH* | *WRONGPASS*) echo "the server rejects the password of $kv_conf for the default user (ACL). \`hawiz setup --on $node\` stores it there" ;;
     '' | OK) echo "the server does not answer. If it hangs, end its process" ;;
-    *) printf '%s\n' "$1" | sed '/^OK$/d; /^ERR AUTH/d; /^$/d' | head -n 1 ;;
+    *) printf '%s\n' "$1" | sed '/^OK$/d; /^ERR AUTH/d; /^$/d; s/, with args.*//' | head -n 1 ;;
   esac
 }
 

@@ -54,6 +54,10 @@ KINDS = {
         ("commits since the promotion",),
         lambda text: "has a slot for" in text,
     ),
+    **{
+        name: Kind(name, ("db1", "db2"), unit, folder, SEED[name], WRITE[name], "", ("is lost",), ())
+        for name, unit, folder in (("mariadb", "mariadb", "/var/lib/mysql"), ("valkey", "redis-server", "/var/lib/redis"))
+    },
     "xcat": Kind(
         "xcat",
         ("xcatmn1", "xcatmn2"),
@@ -65,6 +69,14 @@ KINDS = {
         (),
         (),
     ),
+}
+
+# How many writes of the client a node has.
+COUNT = {
+    "service": "find /srv/data/notes -path '*/uploads/*' -type f | wc -l",
+    "postgres": f"{PSQL} -c 'select count(*) from app'",
+    "mariadb": "mariadb -Ne 'select count(*) from app.app'",
+    "valkey": "REDISCLI_AUTH='se same' redis-cli get seed",
 }
 
 
@@ -81,6 +93,21 @@ class Site(Hosts):
 
     def serves(self) -> bool:
         return subprocess.run(["timeout", "10", "sh", "-c", self.kind.request], capture_output=True, check=False).returncode == 0
+
+    def writes_on(self, node: str) -> int:
+        return int(self.on(node, COUNT[self.kind.world]))
+
+    def writes(self) -> int:
+        return self.writes_on(self.active)
+
+    def write(self) -> int:
+        """Returns the number of the client's writes, after one more."""
+        until(self.serves, "the client gets an answer")
+        return self.writes()
+
+    def find_roles(self) -> None:
+        if f" {VIP}/" in self.on(self.standby, "ip -o addr"):
+            self.active, self.standby = self.standby, self.active
 
     def has_moved(self) -> None:
         self.active, self.standby = self.standby, self.active
@@ -128,13 +155,20 @@ class Site(Hosts):
 
 
 @contextmanager
-def site(playbook: str) -> Iterator[Site]:
+def before_hawiz(playbook: str) -> Iterator[Site]:
     kind = KINDS[playbook]
     with booted(kind.world) as run:
         hosts = Site(run, kind)
-        if playbook == "postgres":
+        if (run / "db3").exists():
             hosts.power("db3", "off")
         hosts.on(hosts.active, kind.first_day)
+        hosts.flush()
+        yield hosts
+
+
+@contextmanager
+def site(playbook: str) -> Iterator[Site]:
+    with before_hawiz(playbook) as hosts:
         wizard(hosts, says=("$ hawiz setup all", *["$ hawiz drill"] * (playbook != "xcat")))
         hosts.is_healthy()
         yield hosts

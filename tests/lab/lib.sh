@@ -10,6 +10,7 @@ lab_dir=${HAWIZ_LAB_DIR:-${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/hawiz-lab}
 # The layer is made anew when what it is made of has changed.
 lab_recipe=$(cat "$here/prepare" "$here/layer.sql" | cksum)
 lab_layer=$lab_dir/layer-${lab_recipe%% *}
+lab_system=${HAWIZ_LAB_SYSTEM-}
 lab_stations='station1 station2'
 # A node of the site file three.toml that no host stands for.
 lab_absent=absent
@@ -22,12 +23,34 @@ world() { # name
   [ -e "$lab_world/world.sh" ] || die "there is no world \`$1\`"
   # shellcheck disable=SC1091
   . "$lab_world/world.sh"
+  system
 }
+# Reads the operating system of the hosts, if it is not Debian 12: its suite, its packages, and which hosts are virtual machines.
+system() {
+  lab_machines=
+  [ -n "$lab_system" ] || return 0
+  lab_packages=systemd,systemd-sysv,dbus,iproute2,iputils-ping,iputils-arping,procps,netbase,rsync,postgresql,openssh-server,openssh-client,curl,python3
+  case $lab_system in
+    debian-11) lab_suite=bullseye ;;
+    debian-13) lab_suite=trixie ;;
+    managers) lab_suite=trixie lab_packages=$lab_packages,sudo,network-manager,firewalld ;;
+    uutils) lab_suite=testing lab_packages=$lab_packages,rust-coreutils,sudo-rs ;;
+    machine)
+      lab_suite=trixie lab_machines=${HAWIZ_LAB_MACHINES:-${lab_nodes%% *}}
+      lab_packages=$lab_packages,udev,linux-image-cloud-amd64,selinux-policy-default,policycoreutils,nfs-kernel-server ;;
+    *) die "there is no system \`$lab_system\`" ;;
+  esac
+  lab_layer=$lab_dir/$lab_system-$(echo "$lab_recipe $lab_suite $lab_packages" | cksum | cut -d ' ' -f 1)
+  # From version 256 on, systemd needs cgroup v2.
+  [ "$lab_suite" = bullseye ] || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+}
+is_machine() { case " $lab_machines " in *" $1 "*) ;; *) return 1 ;; esac; }
 # The world of a run.
 world_of() { # run
   # (Without one it was torn down before it had any hosts.)
   lab_name=xcat
   { read -r lab_name <"$1/world"; } 2>/dev/null || :
+  { read -r lab_system <"$1/system"; } 2>/dev/null || lab_system=
   world "$lab_name"
 }
 # The address of a station: in the network of the world, from .201 on.

@@ -131,6 +131,10 @@ class Hosts(ControlHost):
         options = {"stdin": subprocess.DEVNULL, "capture_output": True, "text": True, "errors": "replace"}
         return subprocess.run(command, check=False, **options)
 
+    def flush(self) -> None:
+        """What the test itself has written must outlive a power cut."""
+        subprocess.run([LAB / "disk", self.run, "all", "flush"], check=True)
+
     def power(self, node: str, how: str) -> None:
         subprocess.run([LAB / "power", self.run, node, how], check=True)
 
@@ -149,6 +153,8 @@ class Hosts(ControlHost):
 def booted(world: str, data: str = "rsync") -> Iterator[Path]:
     """Boots the hosts of a world, and moves this process into their network. Yields the folder of the run."""
     environment = {**os.environ, "HAWIZ_LAB_WORLD": world, "HAWIZ_LAB_DATA": data}
+    if environment.get("HAWIZ_LAB_SYSTEM"):
+        subprocess.run([LAB / "prepare"], env=environment, check=True)
     command = [LAB / "up", str(os.getpid())]
     while (up := subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=False)).returncode == NO_ROOM:
         time.sleep(1)
@@ -158,6 +164,7 @@ def booted(world: str, data: str = "rsync") -> Iterator[Path]:
         subprocess.run([LAB / "stations", run], check=True)
         if world == "service":
             subprocess.run([LAB / "worlds/service/storage", run, data], check=True)
+        Hosts(run).flush()
         with open(f"/run/netns/hzlab-{run.name}-wire") as wire:
             assert ctypes.CDLL(None).setns(wire.fileno(), CLONE_NEWNET) == 0
         yield run

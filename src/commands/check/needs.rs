@@ -14,6 +14,7 @@ use std::time::Duration;
 const FUNCTIONS: &str = concat!(
     include_str!("needs/units.sh"),
     include_str!("needs/servers.sh"),
+    include_str!("needs/address.sh"),
     include_str!("needs/ports.sh"),
     include_str!("needs/firewall.sh")
 );
@@ -86,6 +87,9 @@ pub(super) fn lacking(
 fn questions(plan: &Plan, target: &str) -> String {
     let is_sure = |step: &&Step| step.place == Location::Node(target.into()) && step.when.is_none();
     let mut lines = vec!["needs_room / /var /var/log /run /tmp".to_string()];
+    lines.extend(
+        plan.addresses.iter().map(|address| format!("needs_kept_address {}", quote_text(&address.to_display()))),
+    );
     for step in plan.stages.iter().filter(|stage| stage.when.is_none()).flat_map(|stage| &stage.steps).filter(is_sure) {
         let StepKind::Change(change) = &step.what else { continue };
         if change.run.functions.iter().any(|function| function == "_arping_announces") {

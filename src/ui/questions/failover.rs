@@ -118,7 +118,8 @@ pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) 
 fn without_repeats<'p>(plan: &Plan, changes: Vec<(&'p Step, bool)>) -> Vec<(&'p Step, bool)> {
     let mut kept: Vec<(&Step, bool)> = Vec::new();
     for (step, is_certain) in changes {
-        let is_same = |other: &Step| other.place == step.place && other.title == step.title && other.done() == step.done();
+        let is_same =
+            |other: &Step| other.place == step.place && other.title == step.title && other.done() == step.done();
         let last = kept.iter().rfind(|(earlier, _)| is_same(earlier) || plan.reverses(earlier, step));
         if !last.is_some_and(|(last, was_certain)| *was_certain && is_same(last) && step.done().is_some()) {
             kept.push((step, is_certain));

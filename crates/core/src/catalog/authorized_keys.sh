@@ -18,6 +18,7 @@ own_keys() { awk -v own="$key_comment" '$NF == own' "$key_file" 2>/dev/null; }
 write_keys() {
   # shellcheck disable=SC2016
   as_user 'umask 077; mkdir -p "${0%/*}"; exec 5<"${0%/*}"; flock 5; file=$(readlink -m "$0"); touch "$file"; cp -p "$file" "$file.hawiz"
-    { awk -v own="$1" "\$NF != own" "$file"; cat; } >"$file.hawiz"; sync "$file.hawiz"; mv -f "$file.hawiz" "$file"
-    restorecon -R "${0%/*}" 2>/dev/null || :' "$key_file" "$key_comment"
+    { awk -v own="$1" "\$NF != own" "$file"; cat; } | dd of="$file.hawiz" conv=fsync 2>/dev/null; mv -f "$file.hawiz" "$file"
+    restorecon -R "${0%/*}" 2>/dev/null || :' "$key_file" "$key_comment" || return
+  _disk_flush "$(readlink -m "$key_file")" "${key_file%/*}"
 }

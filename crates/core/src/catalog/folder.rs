@@ -5,6 +5,7 @@
 //!
 //! Invariant: each operation names the folders, and the copier refuses if it was set up for others.
 
+use super::DISK_FUNCTIONS;
 use super::guard::take_name;
 use super::params::{CheckedParams, ParamShape};
 use super::{Command, Param, ParamList, ParamResolver, Recipe, RecipeUndo};
@@ -174,7 +175,7 @@ pub(super) fn setup(p: &FolderSetup, fill: &dyn ParamResolver) -> Result<Recipe,
         .iter()
         .find(|(known, _)| *known == method)
         .ok_or_else(|| format!("`method` is not `rsync`, `btrfs` or `zfs`: {method}"))?;
-    let program = format!("#!/bin/sh\n{}{}main \"$@\"\n", COMMON.concat(), parts.concat());
+    let program = format!("#!/bin/sh\n{}{}{DISK_FUNCTIONS}main \"$@\"\n", COMMON.concat(), parts.concat());
     args.set_value("version", digest::json(&program));
     args.set_value("program", program);
     args.take_param("node", &Param("{node}".into()), ParamShape::Name)?;

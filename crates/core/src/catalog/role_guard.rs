@@ -15,10 +15,11 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-const PARTS: [&str; 5] = [
+const PARTS: [&str; 6] = [
     include_str!("role_guard/state.sh"),
     include_str!("role_guard/peers.sh"),
     include_str!("role_guard/starts.sh"),
+    include_str!("role_guard/address.sh"),
     include_str!("authorized_keys.sh"),
     include_str!("role_guard/main.sh"),
 ];
@@ -26,8 +27,7 @@ const PARTS: [&str; 5] = [
 /// The program without its settings, after the functions of the library that it calls.
 static PROGRAM: LazyLock<String> = LazyLock::new(|| {
     let (own, library) = (PARTS.concat(), Library::read());
-    let called = library.called(&scan::scan(&own).words);
-    called.iter().map(|f| format!("{}() {{\n{}\n}}\n", f.name, f.body)).collect::<String>() + &own
+    Library::definitions(&library.called(&scan::scan(&own).words)) + &own
 });
 
 /// A boot guard that gives the active node its service back.

@@ -81,7 +81,8 @@ pub(super) fn enabled(p: &Unit, fill: &dyn ParamResolver) -> Result<Value, Strin
 
 fn change(p: &Unit, fill: &dyn ParamResolver, verb: &str) -> Result<Command, String> {
     let command = format!("systemctl {verb} @unit@");
-    Ok(args(p, fill)?.fill_change(&format!("without_systemd {verb} @unit@ || {command}"), &command))
+    let flush = if matches!(verb, "enable" | "disable") { "\n_disk_flush /etc/systemd/system/*.wants" } else { "" };
+    Ok(args(p, fill)?.fill_change(&format!("without_systemd {verb} @unit@ || {command}{flush}"), &command))
 }
 
 /// Returns a change by `systemctl VERB`, with its guard.

@@ -146,9 +146,14 @@ pub(super) fn link(p: &Link, fill: &dyn ParamResolver) -> Result<Recipe, String>
     }
     Ok(Recipe {
         done: Some(args.fill_look("is_link @path@ @to@")),
-        run: args.fill_change("move_aside @path@ @to@\nln -s @to@ @path@ || move_back @path@", "ln -s @to@ @path@"),
+        run: args.fill_change(
+            "move_aside @path@ @to@\nln -s @to@ @path@ || move_back @path@\n_disk_flush @path@",
+            "ln -s @to@ @path@",
+        ),
         verify: None,
-        undo: RecipeUndo::Run(args.fill_change("link_undone @path@ @to@ \"$before\"", "(put @path@ back as it was)")),
+        undo: RecipeUndo::Run(
+            args.fill_change("link_undone @path@ @to@ \"$before\"\n_disk_flush @path@", "(put @path@ back as it was)"),
+        ),
         paths: vec![args.word("path").clone()],
         addresses: Vec::new(),
         guard: Some(args.fill_look("link_fits @path@ @to@")),

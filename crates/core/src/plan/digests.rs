@@ -5,8 +5,9 @@
 //! Invariant: the same commands have the same digest in every version.
 
 use super::time_limits;
+use crate::catalog::DISK;
 use crate::digest;
-use crate::plan::{self, Plan};
+use crate::plan::{self, Plan, StepKind, Undo};
 use crate::shell::Value;
 use std::collections::HashSet;
 
@@ -49,19 +50,32 @@ pub fn stage_digest(plan: &Plan, stage: &plan::Stage) -> String {
     let mut called = HashSet::new();
     stage.for_commands(|c| called.extend(&c.functions));
     let functions = covered_functions(plan, |name| called.contains(name));
-    digest::json(&(&plan.env, functions, &stage.when, &stage.done, &stage.when_on, time_limits::covered(&stage.steps)))
+    let mut steps = time_limits::covered(&stage.steps);
+    for step in &mut steps {
+        let StepKind::Change(change) = &mut step.what else { continue };
+        let undo = if let Undo::Run(command) = &mut change.undo { Some(command) } else { None };
+        for command in [&mut change.run].into_iter().chain(undo) {
+            if command.functions.iter().any(|name| name.starts_with(DISK)) {
+                command.functions.retain(|name| !name.starts_with(DISK));
+                command.text = covered_text(&command.text);
+            }
+        }
+    }
+    digest::json(&(&plan.env, functions, &stage.when, &stage.done, &stage.when_on, steps))
+}
+
+/// A flush makes no other change, so the answers files of the releases without it stay valid.
+fn covered_text(text: &Value) -> Value {
+    let is_covered = |line: &&[u8]| {
+        let line = line.trim_ascii();
+        !ONLY_MESSAGE.iter().any(|known| line == known.as_bytes()) && !line.starts_with(b"_disk_flush ")
+    };
+    let lines = text.0.split(|byte| *byte == b'\n');
+    let as_released = lines.map(|line| if line == b"  _disk_flush /etc/hawiz" { b"  sync" } else { line });
+    Value(Vec::from_iter(as_released.filter(is_covered)).join(&b'\n'))
 }
 
 fn covered_functions(plan: &Plan, is_called: impl Fn(&String) -> bool) -> Vec<(&String, Value)> {
-    let covered = |text: &Value| {
-        let lines = text.0.split_inclusive(|byte| *byte == b'\n');
-        Value(
-            lines
-                .filter(|line| !ONLY_MESSAGE.iter().any(|known| line.trim_ascii() == known.as_bytes()))
-                .flatten()
-                .copied()
-                .collect(),
-        )
-    };
-    plan.functions.iter().filter(|(name, _)| is_called(name)).map(|(name, text)| (name, covered(text))).collect()
+    let covered = plan.functions.iter().filter(|(name, _)| is_called(name) && !name.starts_with(DISK));
+    covered.map(|(name, text)| (name, covered_text(text))).collect()
 }

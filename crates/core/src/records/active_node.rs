@@ -147,7 +147,8 @@ pub fn check_failover(plan: &Plan, statuses: &PeerStatuses, last: Option<&str>) 
     let active = active_nodes(statuses);
     // One of several units may be all that runs there. Only `status` has the checks that tell.
     let has_units = plan.proof.iter().any(|proof| proof.steps.iter().filter(|step| step.checks_unit()).count() > 1);
-    if let Some((other, why)) = active.iter().find(|(node, _)| *node != from).filter(|_| active.len() > 1 && has_units) {
+    if let Some((other, why)) = active.iter().find(|(node, _)| *node != from).filter(|_| active.len() > 1 && has_units)
+    {
         let why = format!("{other} is not inactive ({why}). That is a stray part of the service, or a SPLIT BRAIN");
         return refusal(why, Hint::command("see which, and what helps", SuggestedCommand::Status));
     }

@@ -131,7 +131,7 @@ impl Connector {
         if method.wants_password(&output) || method.was_password_wrong(&output) {
             self.connections.require_password(&self.node, value.is_some());
         }
-        let line = output.lines().find(|l| method.is_own_message(l)).unwrap_or(&lost.0).trim();
+        let line = method.refusing_line(&output).unwrap_or(&lost.0).trim();
         method.refusal(line, &self.connections.login_user(&self.node))
     }
     pub fn link_lost_error(&self) -> impl Fn(LinkLost) -> Unreachable + use<> {

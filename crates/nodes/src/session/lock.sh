@@ -205,9 +205,15 @@ hz_usual() { # folder run
   (hz_state=$1 && hz_generation && [ "$hz_r" != "${2:--}" ] && hz_line "run $hz_r
 held $hz_w (its lock is in $1; only a site file without \`state\` can unlock it)")
 }
-hz_sync() {
-  sync "$@" 2>/dev/null || sync
+# The option is that of `_disk_sync` in the catalogue, which has the reasons. Supervisors get this function too.
+case $(sync --version 2>&1) in *GNU*) hz_x=-- ;; *) hz_x=-d ;; esac
+hz_x="hz_sync() {
+  for hz_each; do shift; [ ! -e \"\$hz_each\" ] || set -- \"\$@\" \"\$hz_each\"; done
+  sync $hz_x \"\$@\" 2>/dev/null || sync -f \"\$@\" 2>/dev/null || sync
 }
+"
+eval "$hz_x"
+hz_lib=$hz_lib$hz_x
 # The run of another system may remove the empty folder at this moment. Then the caller begins again.
 hz_enter() { # generation
   mv "$hz_own/$1" "$hz_state/lock/$1" 2>/dev/null || { [ -d "$hz_state/lock" ] && mv "$hz_own/$1" "$hz_state/lock/$1"; }
@@ -240,6 +246,8 @@ hz_take() { # run marker generation id description control-hosts, this one last
     hz_line "$1
 $5" >"$hz_own/$3/info" && hz_line "$hz_lib$hz_leader" >"$hz_own/$3/leader" &&
       hz_line "${hz_keys-}" >"$hz_own/$3/keys" || return
+    # A power cut must not leave a lock without a name.
+    hz_sync "$hz_own/$3/info" "$hz_own/$3/keys"
   fi
   hz_tries=0
   until [ -d "$hz_state/lock/$3" ]; do
@@ -460,6 +468,7 @@ hz_unlock() { # seq run generation
     if hz_release "$hz_state/run.$2" 2>&1; then
       hz_y=$hz_state/run.$2/finished
       true >"$hz_y"
+      hz_sync "$hz_state/run.$2/gen.$3/journal" "$hz_state/run.$2" "$hz_state"
     else
       echo failed
     fi
@@ -512,6 +521,7 @@ hz_copy() { # run generation lines
 hz_plan() { # run text
   hz_x=$hz_state/run.$1/plan
   { hz_put "$2" >"$hz_x.$$" && mv "$hz_x.$$" "$hz_x" || rm -f "$hz_x.$$"; } 2>/dev/null
+  (hz_sync "$hz_x" "${hz_x%/*}" </dev/null >/dev/null 2>&1 &)
 }
 
 # --- system records ---------------------------------------------------------------------------------------------------

@@ -130,7 +130,7 @@ impl Become {
     /// Returns whether the output comes from this program, and not from something else that failed.
     pub fn is_own_message(self, output: &str) -> bool {
         let phrases: &[&str] = match self {
-            Become::Sudo => &["sudo:", "sudoers", "is not allowed to", "incorrect password", "try again"],
+            Become::Sudo => &["sudo:", "sudo-rs:", "sudoers", "is not allowed to", "incorrect password", "try again"],
             Become::Doas => &["doas:", "doas.conf"],
             Become::Su => &["su:", "Authentication failure", "incorrect password"],
         };
@@ -139,7 +139,10 @@ impl Become {
     /// Returns whether the output means that a password is missing.
     pub fn wants_password(self, output: &str) -> bool {
         match self {
-            Become::Sudo => output.contains("a password is required") || output.contains("no password was provided"),
+            Become::Sudo => {
+                let of_sudo_rs = "authentication is required";
+                ["a password is required", "no password was provided", of_sudo_rs].iter().any(|it| output.contains(it))
+            }
             Become::Doas | Become::Su => false,
         }
     }
@@ -147,6 +150,13 @@ impl Become {
         output.contains("incorrect password")
             || output.contains("Authentication failure")
             || output.contains("try again")
+            || output.contains("incorrect authentication attempt")
+    }
+
+    /// Returns the line with the refusal. Warnings, such as about the host's name, come before it.
+    pub fn refusing_line(self, output: &str) -> Option<&str> {
+        let lines = || output.lines().filter(|line| self.is_own_message(line));
+        lines().find(|line| self.was_password_wrong(line)).or_else(|| lines().next_back())
     }
 
     /// Explains why the session could not become root.
@@ -208,6 +218,19 @@ mod tests {
         let asked = [&banner[..], b"Password: "].concat();
         assert!(matches!(waiting.look(&asked), PasswordPrompt::Now(p) if p == b"s3cret\n"));
         assert!(matches!(waiting.look(&asked), PasswordPrompt::NotYet));
+    }
+
+    #[test]
+    fn a_warning_hides_no_refusal_and_sudo_rs_is_understood() {
+        let said =
+            "sudo: unable to resolve host a: Name or service not known\nsudo: sorry, you must have a tty to run sudo\n";
+        assert_eq!(Become::Sudo.refusing_line(said), said.lines().nth(1));
+        for said in ["sudo: interactive authentication is required", "sudo-rs: interactive authentication is required"]
+        {
+            assert!(Become::Sudo.is_own_message(said) && Become::Sudo.wants_password(said), "{said}");
+        }
+        let mut waiting = Become::Sudo.command_line("abc", Some("s3cret")).1.expect("sudo asks");
+        assert!(matches!(waiting.look(b"[sudo: @abc?] Password: "), PasswordPrompt::Now(_)));
     }
 
     #[test]

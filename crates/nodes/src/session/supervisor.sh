@@ -142,4 +142,4 @@ if [ -s "$hz_f.out" ] || [ -s "$hz_f.err" ]; then hz_watch; fi
 # has killed it.
 hz_line "rc $hz_c $hz_c ." 1<>"$hz_f.rc"
 # The session reads the code at once. After a power failure before the sync, the end of the step is unknown.
-(exec 3>&-; sync "$hz_f.rc" . || sync; hz_stay) &
+(exec 3>&-; hz_sync journal "$hz_f.rc" .; hz_stay) &

@@ -37,8 +37,9 @@ pub(super) fn script(text: &str, span: &Range<usize>, scope: &Scope, pb: &Playbo
         problem.span = problem.span.take().map(|part| pb.within(span, text, part));
     }
     let functions = scope.world.functions.playbook_functions(&mine.words);
+    let of_library = scope.world.functions.library_functions(&mine.words, &functions);
     let mut command = ShellCommand {
-        functions: functions.iter().map(|f| f.name.clone()).collect(),
+        functions: of_library.iter().map(|f| f.name.into()).chain(functions.iter().map(|f| f.name.clone())).collect(),
         ..ShellCommand::new(text.trim_matches('\n'))
     };
     for name in mine.used.iter().copied().chain(functions.iter().flat_map(|f| &f.used).map(String::as_str)) {

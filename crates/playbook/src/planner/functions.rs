@@ -1,4 +1,4 @@
-//! The functions that a text may call: those of the catalogue for its own texts, those of the playbook for scripts.
+//! The functions that a text may call: those of the catalogue for its own texts, those of the playbook and of `disk.sh` for scripts.
 //!
 //! Invariant: no function of a playbook has the name of a catalogue function, so each name means one function.
 //!
@@ -6,7 +6,7 @@
 
 use super::{Planner, compile};
 use crate::playbook::Playbook;
-use hawiz_core::catalog::{Library, called, with_all_called};
+use hawiz_core::catalog::{DISK, Function, Library, called, with_all_called};
 use hawiz_core::plan::Plan;
 use hawiz_core::shell::{Value, scan};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -23,6 +23,8 @@ pub struct PlaybookFunction {
     pub assigned: Vec<String>,
     /// Indexes of the functions that this one calls.
     calls: BTreeSet<usize>,
+    /// Names of the catalogue's functions that it calls.
+    borrows: Vec<String>,
 }
 
 #[derive(Debug, Default)]
@@ -46,6 +48,7 @@ impl FunctionTable {
                 needed: owned(&scan.needed),
                 assigned: owned(&scan.assigned),
                 calls: called(&by_name, &scan.words),
+                borrows: scan.words.iter().filter(|word| word.starts_with(DISK)).map(|word| word.to_string()).collect(),
             })
             .collect();
         // One library for all plans, so that each of its functions is scanned at most once.
@@ -60,11 +63,20 @@ impl FunctionTable {
         all.into_iter().map(|i| &self.own[i]).collect()
     }
 
+    /// Returns the catalogue's functions that a script with these words and these functions of the playbook needs.
+    pub fn library_functions(&self, words: &[&str], own: &[&PlaybookFunction]) -> Vec<&Function> {
+        let borrowed = own.iter().flat_map(|f| &f.borrows).map(String::as_str);
+        self.library.called_by_script(&Vec::from_iter(words.iter().copied().chain(borrowed)))
+    }
+
     /// Returns the script with the definitions of the playbook's functions that it needs.
     pub fn defined_before(&self, script: Value) -> Value {
-        let needed = self.playbook_functions(&scan::scan(&script.to_display()).words);
+        let text = script.to_display();
+        let words = scan::scan(&text).words;
+        let needed = self.playbook_functions(&words);
+        let borrowed = Library::definitions(&self.library_functions(&words, &needed));
         let define = |f: &&PlaybookFunction| format!("{}() {{\n{}\n}}\n", f.name, f.body.trim_matches('\n'));
-        Value([needed.iter().map(define).collect::<String>().into_bytes(), script.0].concat())
+        Value([(borrowed + &needed.iter().map(define).collect::<String>()).into_bytes(), script.0].concat())
     }
 }
 

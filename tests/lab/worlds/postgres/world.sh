@@ -18,6 +18,7 @@ start_at_boot() { # root unit
 furnish() { # node root
   start_at_boot "$2" postgresql
   # A former primary is rewound, where its pages say what has changed.
-  echo 'wal_log_hints = on' >>"$2/etc/postgresql/15/main/conf.d/lab.conf"
-  [ "$1" = db1 ] || find "$2/var/lib/postgresql/15/main" -mindepth 1 -delete
+  version=$(ls "$2/etc/postgresql")
+  echo 'wal_log_hints = on' >>"$2/etc/postgresql/$version/main/conf.d/lab.conf"
+  [ "$1" = db1 ] || find "$2/var/lib/postgresql/$version/main" -mindepth 1 -delete
 }

@@ -6,7 +6,7 @@ between_commands() {
   if [ -z "$before$after" ] || [ "$last" = last ]; then "$@"; return; fi
   if [ -n "$after" ]; then
     : >"$store/after-due"
-    sync "$store"
+    _disk_sync "$store"
   fi
   trap 'stop_progress; run_due_command' EXIT
   trap 'exit 143' HUP INT TERM PIPE

@@ -69,11 +69,9 @@ hold_docker() {
     policy=$(sed -n 's/.*"RestartPolicy":{"Name":"\([a-z-]*\)","MaximumRetryCount":\([0-9]*\).*/\1:\2/p' "$at/hostconfig.json")
     case $policy in '' | :* | no:*) continue ;; esac
     echo "$container ${policy%:0}" >>"$store/held-containers"
-    cp -p "$at/hostconfig.json" "$at/hostconfig.hawiz"
+    _disk_flush "$store/held-containers"
     sed 's/"RestartPolicy":{"Name":"[a-z-]*","MaximumRetryCount":[0-9]*/"RestartPolicy":{"Name":"no","MaximumRetryCount":0/' \
-      "$at/hostconfig.json" >"$at/hostconfig.hawiz"
-    sync "$store/held-containers" "$at/hostconfig.hawiz"
-    mv "$at/hostconfig.hawiz" "$at/hostconfig.json"
+      "$at/hostconfig.json" | _disk_write "$at/hostconfig.json"
     echo "the container $container stays down. To start $name here: hawiz activate --on $node"
   done
 }

@@ -37,7 +37,7 @@ write_drop_ins() {
   remove_drop_ins
   for of in $(drop_in_units | cut -d ' ' -f 1); do
     mkdir -p "/etc/systemd/system/$of.d"
-    wanted_drop_in "$of" >"/etc/systemd/system/$of.d/$DROP_IN"
+    wanted_drop_in "$of" | _disk_write "/etc/systemd/system/$of.d/$DROP_IN"
   done
 }
 

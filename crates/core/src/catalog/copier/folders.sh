@@ -94,7 +94,7 @@ identity() { stat -c '%i %.9W' "$folder" 2>/dev/null || :; }
 
 remember_identity() {
   present=$(identity)
-  [ "$present" = "$(cat "$store/identity.$index" 2>/dev/null)" ] || echo "$present" >"$store/identity.$index"
+  [ "$present" = "$(cat "$store/identity.$index" 2>/dev/null)" ] || echo "$present" | _disk_write "$store/identity.$index"
 }
 
 # Refuses a folder whose file system is not mounted, and one with other file systems in it. Sets `mounted_at` and `type`.
@@ -108,7 +108,7 @@ check_place() {
   } | folder=$folder awk '
     $0 == "wanted" { list = $0; next }
     { $0 = (list ? list : "is") " " $0; at = $0; sub(/^[^ ]+ +[^ ]+ +/, "", at); f = ENVIRON["folder"] }
-    index(at, f "/") == 1 && $2 != "-" { inner = at }
+    index(at, f "/") == 1 && index(at, f "/.zfs/") != 1 && $2 != "-" { inner = at }
     at != "/" && index(f "/", at "/") != 1 { next }
     $1 == "is" && length(at) >= length(is) { is = at; type = $2 }
     $1 == "wanted" && length(at) > length(wanted) { wanted = at }
@@ -128,7 +128,8 @@ check_place() {
 remember_place() {
   check_place
   remember_identity
-  [ -z "$mounted_at" ] || grep -qsxF -- "$mounted_at" "$store/mounts" || printf '%s\n' "$mounted_at" >>"$store/mounts"
+  [ -z "$mounted_at" ] || grep -qsxF -- "$mounted_at" "$store/mounts" ||
+    { printf '%s\n' "$mounted_at" >>"$store/mounts" && _disk_flush "$store/mounts"; }
 }
 
 # A process that has survived the service would write after the last copy. A mail server's deliveries end by themselves.

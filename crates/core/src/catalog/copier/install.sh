@@ -8,6 +8,8 @@ wanted_service() {
   printf '%s\n' '[Unit]' "Description=hawiz: copy the folders of $name, if this node is active" 'StartLimitIntervalSec=0' \
     '[Service]' 'Type=oneshot' "ExecStart=/bin/sh $home/copier timer" 'Nice=10' 'SuccessExitStatus=SIGTERM' 'LogLevelMax=notice' \
     'SyslogLevel=warning'
+  # SELinux confines an rsync that a unit's shell starts, and does not let it start ssh.
+  ! selinuxenabled 2>/dev/null || echo 'SELinuxContext=-unconfined_u:unconfined_r:unconfined_t:s0'
 }
 
 wanted_timer() {
@@ -28,9 +30,10 @@ known_host() { echo "$peer $host_type $host_key"; }
 
 authorized_key() {
   as_root=$([ "$user" = root ] || echo 'sudo -n ')
+  case $key in AAAAE2*) key_type=ecdsa-sha2-nistp256 ;; *) key_type=ssh-ed25519 ;; esac
   # shellcheck disable=SC2016
-  printf 'restrict,command="%s/bin/sh %s receive %s \\"$SSH_ORIGINAL_COMMAND\\"" ssh-ed25519 %s hawiz-copy-%s\n' \
-    "$as_root" "$home/copier" "$peer" "$key" "$name"
+  printf 'restrict,command="%s/bin/sh %s receive %s \\"$SSH_ORIGINAL_COMMAND\\"" %s %s hawiz-copy-%s\n' \
+    "$as_root" "$home/copier" "$peer" "$key_type" "$key" "$name"
 }
 
 is_installed() {
@@ -68,6 +71,7 @@ settle_former_folders() {
 }
 
 install() {
+  now >/dev/null
   (umask 077 && mkdir -p "$store")
   begin_order
   settle_former_folders
@@ -78,17 +82,17 @@ install() {
     layout=$(layout_now)
   fi
   save
-  printf '%s\n' "$method" "$folders" >"$store/folders"
+  printf '%s\n' "$method" "$folders" | _disk_write "$store/folders"
   if [ "$role" = active ] && service_runs; then
     each remember_identity
     release_containers
   fi
   find_key_file
-  each_key known_host >"$home/known_hosts"
+  each_key known_host | _disk_write "$home/known_hosts"
   each_key authorized_key | write_keys
   if has_systemd; then
-    wanted_service >"$unit.service"
-    wanted_timer >"$unit.timer"
+    wanted_service | _disk_write "$unit.service"
+    wanted_timer | _disk_write "$unit.timer"
     write_drop_ins
     remember_docker_root
     systemctl daemon-reload
@@ -97,7 +101,8 @@ install() {
   else
     note "$node has no systemd, so no timer copies the folders. Let cron run: $home/copier timer"
   fi
-  sync -f "$home"
+  rm -f "$store/timer-works"
+  _disk_flush "$store" "${store%/*}" "$store/uncovered" "$store/docker-root" /etc/systemd/system/timers.target.wants
 }
 
 # What was kept aside stays, and so do snapshots.
@@ -120,4 +125,5 @@ uninstall() {
   [ "$role" != active ] || release_containers
   [ "$role" != standby ] || each make_writable
   rm -rf "$store" "$home/known_hosts" "$home/settings" "$home/copier"
+  _disk_flush "$store" "$home" /etc/systemd/system/timers.target.wants
 }

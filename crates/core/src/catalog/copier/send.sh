@@ -126,9 +126,23 @@ send() {
   channel=order last=live
   begin_order
   check_source
+  is_first=$([ -e "$store/sent.$1" ] || [ -e "$store/timer-works" ] || echo yes)
   copy_to "$1"
+  [ -z "$is_first" ] || try_timer "$1"
   # A copy of the timer would delay the last one.
   now >"$run/pause"
+}
+
+# A unit has other rights than a login. The timer records a failure as that of any copy.
+try_timer() { # PEER
+  has_systemd || return 0
+  rm -f "$run/pause"
+  echo "$1" >"$run/only"
+  flock -u 9
+  if ! systemctl start "${unit##*/}.service" 2>/dev/null && [ ! -e "$store/failed.$1" ]; then
+    hint "$store/failed.$1" "${unit##*/}.service fails: $(journalctl -q -n 1 -o cat -u "${unit##*/}.service" 2>&1)"
+  fi
+  rm -f "$run/only"
 }
 
 # This node is a standby before the other one has all data. So its next activation begins a new epoch in any case.
@@ -169,11 +183,14 @@ timer() {
   run_due_command
   paused=$(($(now) - $(cat "$run/pause" 2>/dev/null || echo 0)))
   if [ "$paused" -ge 0 ] && [ "$paused" -lt $((every < 20 ? every * 1000 : 20000)) ]; then return 0; fi
-  all=$(printf '%s\n' "$peers" | cut -d ' ' -f 1)
+  # The trial of the timer must not wait for a silent node.
+  all=$(cat "$run/only" 2>/dev/null || printf '%s\n' "$peers" | cut -d ' ' -f 1)
+  rm -f "$run/only"
   if ! said=$(check_source 2>&1); then
     for peer in $all; do hint "$store/failed.$peer" "${said##*"$NL"}"; done
     die "$said"
   fi
   # shellcheck disable=SC2086
   copy_to $all
+  [ -e "$store/timer-works" ] || hint "$store/timer-works" ''
 }

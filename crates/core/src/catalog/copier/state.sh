@@ -43,8 +43,15 @@ die() { printf '%s\n' "$*" >&2; exit 1; }
 unknown() { printf '%s\n' "$*" >&2; exit 126; }
 note() { printf 'note: %s\n' "$*" >&2; }
 
-# Times are in milliseconds.
-now() { nanoseconds=$(date +%s%N) && echo "${nanoseconds%??????}"; }
+# Times are in milliseconds. They stay on disk and order the copies, so a `date` that prints others must not pass.
+now() {
+  nanoseconds=$(date +%s.%N) || return
+  case $nanoseconds in
+    *[!0-9.]* | ???????????*.*) ;;
+    *.?????????) nanoseconds=${nanoseconds%??????}; echo "${nanoseconds%.*}${nanoseconds#*.}"; return ;;
+  esac
+  die "the program date on $node prints $nanoseconds for +%s.%N. The copies need seconds and nine digits"
+}
 seconds_of() { printf '%d.%03d\n' $(($1 / 1000)) $(($1 % 1000)); }
 
 load() {
@@ -59,9 +66,9 @@ save() {
   saved_text=
   for field in $FIELDS; do eval "saved_text=\${saved_text}$field=\$$field\$NL"; done
   { printf %s "$saved_text" >"$store/state.new"; } 2>/dev/null || save_in_spare
-  sync "$store/state.new"
+  _disk_sync "$store/state.new"
   mv -f "$store/state.new" "$store/state"
-  sync "$store"
+  _disk_sync "$store"
   for spare in 1 2 3 4 5 6; do [ -s "$store/spare.$spare" ] || { echo >"$store/spare.$spare"; } 2>/dev/null || break; done
 }
 

@@ -101,6 +101,10 @@ receive_folder() {
   refuse_if_active
   into=$(dataset)
   if [ -n "$snapshot" ]; then exec zfs receive -F "$into" >&2; fi
+  case $(zfs get -H -o value encryption "$into" 2>/dev/null) in
+    '' | - | off) ;;
+    *) die "$into on $node is encrypted, and ZFS puts no first copy in the place of such a dataset. Use data = \"rsync\"" ;;
+  esac
   # zfs-fuse often fails to replace a mounted dataset.
   trap 'mountpoint -q "$folder" || patiently zfs mount "$into"' EXIT
   trap 'exit 1' HUP PIPE TERM

@@ -31,18 +31,31 @@ _copier_key() {
   # NAME: has this node its key? Prints one word: that key, and the type and key of its SSH server
   [ -s "/etc/hawiz/folders/$1/key.pub" ] || { echo 'it has no key for copies' >&2; return 1; }
   read -r _t _own _x <"/etc/hawiz/folders/$1/key.pub"
-  _named=$(PATH=$PATH:/usr/sbin sshd -T 2>/dev/null | sed -n 's/^hostkey \(.*\)/\1.pub/p' | sort -r)
+  _sshd=$(PATH=$PATH:/usr/sbin sshd -T 2>/dev/null) || :
+  _copier_may_use "$_t" "$_sshd" || { echo 'sshd does not accept the kind of its key for copies' >&2; return 1; }
+  _named=$(printf '%s\n' "$_sshd" | sed -n 's/^hostkey \(.*\)/\1.pub/p' | sort -r)
   for _f in $(echo "$_named" | grep ed25519 || :) $_named /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_*.pub; do
-    if [ -r "$_f" ] && read -r _t _host _x <"$_f"; then echo "$_own,$_t,$_host"; return 0; fi
+    [ -r "$_f" ] && read -r _t _host _x <"$_f" && _copier_may_use "$_t" "$_sshd" || continue
+    echo "$_own,$_t,$_host"
+    return 0
   done
   echo 'this node has no SSH host key: install an SSH server, so that it can get copies' >&2
   return 126
 }
+_copier_may_use() {
+  # TYPE SETTINGS: does an sshd with these settings use keys of that type? In FIPS mode it has no Ed25519
+  [ "$1" = ssh-ed25519 ] || return 0
+  ! printf '%s\n' "$2" | grep -E '^(hostkeyalgorithms|pubkeyaccepted)' | grep -qvE '[ ,]ssh-ed25519(,|$)'
+}
 _copier_new_key() {
   # NAME: makes the key with which this node sends copies
   (umask 022 && mkdir -p "/etc/hawiz/folders/$1")
-  rm -f "/etc/hawiz/folders/$1/key"
-  ssh-keygen -q -t ed25519 -N '' -C "hawiz-$1" -f "/etc/hawiz/folders/$1/key" </dev/null
+  _f=/etc/hawiz/folders/$1/key
+  rm -f "$_f"
+  { _copier_may_use ssh-ed25519 "$(PATH=$PATH:/usr/sbin sshd -T 2>/dev/null)" &&
+    ssh-keygen -q -t ed25519 -N '' -C "hawiz-$1" -f "$_f" </dev/null 2>/dev/null; } ||
+    ssh-keygen -q -t ecdsa -b 256 -N '' -C "hawiz-$1" -f "$_f" </dev/null
+  _disk_flush "$_f" "$_f.pub" "${_f%/*}" /etc/hawiz/folders /etc/hawiz
 }
 _copier_has_tools() {
   # METHOD: a guard. Has this node the programs for these copies?
@@ -77,9 +90,8 @@ _copier_install() {
   _p=/etc/hawiz/folders/$1
   umask 022
   mkdir -p "$_p"
-  if [ $# = 3 ]; then printf %s "$3" >"$_p/new" && chmod 755 "$_p/new" && mv -f "$_p/new" "$_p/copier"; fi
-  printf '%s\n' "$2" >"$_p/new"
-  mv -f "$_p/new" "$_p/settings"
+  if [ $# = 3 ]; then printf %s "$3" | _disk_write "$_p/copier" && chmod 755 "$_p/copier"; fi
+  printf '%s\n' "$2" | _disk_write "$_p/settings"
   _copier "$1" install
 }
 _copier_put_back() {

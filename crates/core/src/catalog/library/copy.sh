@@ -31,6 +31,7 @@ copy_write() {
   if [ "${_sum%% *}" != "${2%% *}" ]; then echo 'the file has changed on its node meanwhile' >&2; exit 1; fi
   if [ -e "$_f" ]; then
     (umask 077 && mkdir -p "${_f%/*}/.hawiz-old" && _copy_enter_old "$_f" && rm -f "./${_f##*/}" && cp -p "$_f" .)
+    _disk_flush "${_f%/*}/.hawiz-old/${_f##*/}" "${_f%/*}/.hawiz-old"
   else (umask 077 && set -C && : >"$_f"); fi
   [ ! -e "$_f.hawiz-old" ] ||
     echo "note: an earlier hawiz left $_f.hawiz-old; remove it if a program reads all files of that folder" >&2
@@ -51,7 +52,7 @@ copy_undo() {
   _links_are_safe "$1" >&2 || exit 125
   _f=$(readlink -f "$1")
   _was=$(printf '%s\n' "$2")
-  if [ "$_was" = absent ]; then rm -f "$_f"; return; fi
+  if [ "$_was" = absent ]; then rm -f "$_f"; _disk_flush "$_f"; return; fi
   _kept=${_f%/*}/.hawiz-old/${_f##*/}
   if [ -L "${_kept%/*}" ]; then printf '%s is a link: remove it\n' "${_kept%/*}" >&2; return 125; fi
   if [ "$(copy_state "$_kept")" != "$_was" ]; then
@@ -59,9 +60,10 @@ copy_undo() {
     return 1
   fi
   _mode=${_was#* }
-  cat "$_kept" >"$_f"
+  _disk_overwrite "$_f" "$_kept"
   chown "${_was##* }" "$_f"
   chmod "${_mode%% *}" "$_f"
+  _disk_flush "$_f"
   rm "$_kept"
   rmdir "${_kept%/*}" 2>/dev/null || :
 }

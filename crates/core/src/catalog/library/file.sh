@@ -30,7 +30,7 @@ file_open() {
 }
 file_write() {
   # writes $_d/new in place, so that owner, mode, links and context stay
-  cat "$_d/new" >"$_f" || { cat "$_d/now" >"$_f"; exit 1; }
+  _disk_overwrite "$_f" "$_d/new" || { _disk_overwrite "$_f" "$_d/now"; exit 1; }
 }
 file_fits() {
   # FILE: may it be changed? 1: no, and why. 4: not before its folder is there
@@ -98,7 +98,7 @@ file_restore() {
   case $_at in *" $(cksum <"$_d/new")") ;;
   *) echo 'note: changed by somebody since; only our own part is taken out' >&2 ;;
   esac
-  case $_was in absent*) if [ ! -s "$_d/new" ]; then rm "$_f"; exit; fi ;; esac
+  case $_was in absent*) if [ ! -s "$_d/new" ]; then rm "$_f"; _disk_flush "$_f"; exit; fi ;; esac
   cmp -s "$_d/now" "$_d/new" || file_write
 }
 file_unmade() {

@@ -53,7 +53,7 @@ record_write() {
 }
 record_lasts() {
   # RECORD: that it is there, or is no longer, outlives a power cut
-  sync "${1%/*}/" "${1%/*}/.." 2>/dev/null || sync
+  _disk_flush "${1%/*}/"
 }
 own_record() {
   # RECORD NODE [MOUNT]: this node owns the system from now on
@@ -272,12 +272,14 @@ guard_lay() {
     printf '%s\n' "$_new" | _p=$_p awk '/^\// { f = $0 == ENVIRON["_p"]; next } f { print substr($0, 2) }' |
       dd of="$_p.hawiz" conv=fsync 2>/dev/null
     mv -f "$_p.hawiz" "$_p"
+    _disk_flush "${_p%/*}"
   done
   guard_paths "$1" | while read -r _p; do
     if ! printf '%s\n' "$_new" | grep -qxF -e "$_p"; then
       rm -f "$_p"
       case $_p in *.conf) rmdir "${_p%/*}" 2>/dev/null || : ;; esac
+      _disk_flush "${_p%/*}"
     fi
   done
-  sync
+  _disk_flush /etc/hawiz
 }

@@ -325,7 +325,8 @@ haproxy_keep() {
     maint || was || drain || $8 != $9 && index(w, " " $4 " ") { $5 = "-"; if ($19 > 65535) $19 %= 65536; print }
     END { for (s in off) out += off[s]
       if (all && out == all) { print "all servers of " b " are out of service" | "cat >&2"; exit 1 } }' >"$_new" &&
-    chmod 644 "$_new" && mv -f "$_new" "$3/$2.state" || { rm -f "$_new"; return 1; }
+    chmod 644 "$_new" && _disk_sync "$_new" && mv -f "$_new" "$3/$2.state" || { rm -f "$_new"; return 1; }
+  _disk_flush "$3"
 }
 haproxy_kept() {
   # SOCKET BACKEND FOLDER [SERVER]: does it stand there which of the backend's

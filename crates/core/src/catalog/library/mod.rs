@@ -17,7 +17,8 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-const FILES: [&str; 21] = [
+const FILES: [&str; 22] = [
+    DISK_FUNCTIONS,
     include_str!("values.sh"),
     include_str!("service.sh"),
     include_str!("network.sh"),
@@ -40,6 +41,11 @@ const FILES: [&str; 21] = [
     include_str!("drbd.sh"),
     include_str!("role_guard.sh"),
 ];
+
+/// The copier has them too.
+pub const DISK_FUNCTIONS: &str = include_str!("disk.sh");
+/// The names of these functions begin so.
+pub const DISK: &str = "_disk_";
 
 /// What the functions do that commands call directly: a name and a sentence without its subject on each line.
 const MEANINGS: &str = include_str!("meanings.txt");
@@ -89,6 +95,16 @@ impl Library {
             function.calls.get_or_init(|| called(&self.by_name, &scan::scan(function.body).words))
         };
         with_all_called(called(&self.by_name, words), calls).into_iter().map(|i| &self.functions[i]).collect()
+    }
+
+    /// The same for a script of a playbook, which can call only those of `disk.sh`.
+    pub fn called_by_script(&self, words: &[&str]) -> Vec<&Function> {
+        self.called(&Vec::from_iter(words.iter().copied().filter(|word| word.starts_with(DISK))))
+    }
+
+    /// Returns the shell text that defines these functions.
+    pub fn definitions(functions: &[&Function]) -> String {
+        functions.iter().map(|f| format!("{}() {{\n{}\n}}\n", f.name, f.body)).collect()
     }
 
     /// Returns names and bodies of the functions that a text needs, in order of definition.

@@ -22,6 +22,7 @@ has_keys() { [ "$(own_keys)" = "$lines" ] || die "$key_file lacks the keys of th
 
 is_installed() {
   with_keys has_keys
+  ! needs_keeper || systemctl -q is-active "$keeper" || die "$keeper does not run"
   for unit in $units; do
     ! systemctl show -p NeedDaemonReload "$unit" | grep -q =yes || die "systemd has not loaded the boot guard for $unit"
   done
@@ -40,8 +41,9 @@ fits() {
 }
 
 case ${1-} in
-  boot) boot ;;
-  before-start) before_start ;;
+  boot) start_keeper; boot ;;
+  before-start) start_keeper; before_start ;;
+  keep-address) keep_address ;;
   release) release_lock; note_normal_stop ;;
   stopping) stopping ;;
   wait) wait_for_peers ;;
@@ -49,8 +51,8 @@ case ${1-} in
   why) explain ;;
   try) try_logins "$2" ;;
   fits) shift; fits "$@" ;;
-  add-keys) with_keys add_keys ;;
-  remove-keys) rm -f "$saved"; with_keys remove_keys ;;
+  add-keys) with_keys add_keys; start_keeper ;;
+  remove-keys) stop_keeper; rm -f "$saved"; with_keys remove_keys ;;
   is-installed) is_installed ;;
   *) die "order for operators: why. systemd and hawiz give the others" ;;
 esac

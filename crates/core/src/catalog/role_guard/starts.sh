@@ -121,13 +121,13 @@ stopping() {
 }
 
 note_normal_stop() {
-  if rm "$run.stopping" 2>/dev/null && [ "${SERVICE_RESULT-}" = success ]; then : >"$saved"; fi
+  if rm "$run.stopping" 2>/dev/null && [ "${SERVICE_RESULT-}" = success ]; then : >"$saved"; _disk_flush "$saved"; fi
 }
 
 # A power cut must not bring the note back.
 forget_stop() {
   rm -f "$run.stopped"
-  if rm "$saved" 2>/dev/null; then sync "$state"; fi
+  if rm "$saved" 2>/dev/null; then _disk_flush "$saved"; fi
 }
 
 # Starts the server that `before_start` has kept down, as soon as all nodes answer.

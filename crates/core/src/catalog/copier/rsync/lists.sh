@@ -91,7 +91,7 @@ keep_list() {
     set -e
     mkdir -p "$store/lists/new"
     each derive_list "$2"
-    sync "$store/lists/new"/* "$store/lists/new"
+    _disk_sync "$store/lists/new"/* "$store/lists/new"
     mv -T "$store/lists/new" "$store/lists/$1"
   ) 2>/dev/null
   set -e

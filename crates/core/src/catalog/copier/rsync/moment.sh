@@ -69,7 +69,7 @@ flush_changes() {
     sync -f "$folder"
   elif [ -s "$lists/unflushed" ]; then
     # A file may have vanished.
-    decode <"$lists/unflushed" | (cd "$folder" && xargs -0 sync 2>/dev/null) || :
+    decode <"$lists/unflushed" | (cd "$folder" && _disk_sync . && xargs -0 sync "$_disk_how" 2>/dev/null) || :
   fi
 }
 

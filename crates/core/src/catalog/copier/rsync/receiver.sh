@@ -109,7 +109,7 @@ expect_options() {
   for word; do
     case $word in
       . | --server | --delete | --delete-during | --ignore-missing-args | --force | --numeric-ids) ;;
-      --no-implied-dirs | --no-r | --log-format=%i | --info=* | --modify-window=-1 | -@-1) ;;
+      --no-implied-dirs | --no-r | --log-format=%i | --sparse-block=* | --info=* | --modify-window=-1 | -@-1) ;;
       --*) die "$node does not accept the option $word of rsync" ;;
       -*) case ${word%%e*} in *[!-vlogDtpAXrRdHScI8@0-9]*) die "$node does not accept the option $word of rsync" ;; esac ;;
       *) die "$node does not understand the request" ;;

@@ -51,7 +51,8 @@ inside() (
 furnish() {
   { echo; cat; } >>/etc/hosts || :
   { rm -f /etc/resolv.conf && echo 'options timeout:1 attempts:1' >/etc/resolv.conf; } || :
-  mount -n -t sysfs -o ro,nosuid,nodev,noexec hawiz-drill /sys
+  # Since util-linux 2.39, `mount` would make a writable one first, which the kernel refuses here.
+  LIBMOUNT_FORCE_MOUNT2=always mount -n -t sysfs -o ro,nosuid,nodev,noexec hawiz-drill /sys
   mount -n -t mqueue hawiz-drill /dev/mqueue 2>/dev/null || :
   case $3 in
     0:*) mount -n -t cgroup2 hawiz-drill /sys/fs/cgroup ;;

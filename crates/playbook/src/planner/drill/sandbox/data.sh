@@ -10,7 +10,7 @@ choose_places() { # TOKEN
     place=${disk%/}/.hawiz-drill-$1-$index
     printf '%s\n' "$place" >>"$home/places"
     # After a power cut, `hawiz settle` needs both files.
-    sync "$program" "$home/places" "$home"
+    sync -d "$program" "$home/places" "$home"
     mkdir -m 700 "$place"
   done <"$home/folders"
 }

@@ -92,7 +92,7 @@ make_proc() {
     [ ! -e "/proc/$part" ] || mount -n --bind -o ro "$root/proc/$part" "$root/proc/$part"
   done
   mount -n --move "$root/dev/old" "$root/proc/sys/net"
-  mount -n -t sysfs -o ro,nosuid,nodev,noexec hawiz-drill "$root/sys"
+  LIBMOUNT_FORCE_MOUNT2=always mount -n -t sysfs -o ro,nosuid,nodev,noexec hawiz-drill "$root/sys"
 }
 
 # Runs as pid 1.

@@ -48,6 +48,10 @@ fits() {
   done
   said=$(unshare --user --mount --net --uts --ipc --cgroup --pid --fork true 2>&1) ||
     die "a sandbox needs namespaces, also those for users (sysctl user.max_user_namespaces): $said"
+  grep -qw overlay /proc/filesystems || unshare --mount mount -n -t overlay -o lowerdir=/etc:/usr overlay /etc 2>/dev/null ||
+    die "a sandbox needs the kernel's module overlay. A line in /etc/modprobe.d may turn it off"
+  ! grep -qs 1 /sys/fs/selinux/enforce ||
+    echo "warning: SELinux does not confine the services in a sandbox. A wrong label or port passes a drill, and fails a failover" >&2
   refuse_other_drill
   refuse_if_locked
   memory=$(($(available_memory) / 2))

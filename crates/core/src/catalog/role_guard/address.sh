@@ -1,0 +1,51 @@
+# shellcheck shell=sh
+# Gives the active node its address back when a network manager has removed it: at a reload, or with the link. An address
+# in the manager's own configuration would come back without a question, also after a failover.
+
+keeper=hawiz-address-$name.service
+
+needs_keeper() { [ -n "$address" ] && systemctl is-active systemd-networkd NetworkManager 2>/dev/null | grep -qx active; }
+
+# `hawiz check` looks for the description.
+start_keeper() {
+  if ! needs_keeper || systemctl -q is-active "$keeper"; then return 0; fi
+  systemd-run --quiet --no-block --collect "--unit=$keeper" "--description=hawiz keeps $address on the active node" \
+    -p Restart=always -p RestartSec=5 /bin/sh "/etc/hawiz/guard/$name" keep-address || :
+}
+
+stop_keeper() { ! systemctl -q is-active "$keeper" 2>/dev/null || systemctl stop "$keeper"; }
+
+serves() {
+  if [ "$kind" = service ]; then script_active; else systemctl -q is-active "$units" && ! script_standby; fi >/dev/null 2>&1
+}
+
+keep_address() {
+  { echo start; ip -o monitor address; } | while read -r _; do
+    was_on=${link-} link=$(address_list "$address" | awk '{ print $2; exit }')
+    # A run removes the address under its lock.
+    if [ -n "$link" ] || [ -z "$was_on" ] || lock_holder >/dev/null; then continue; fi
+    restore_address "$was_on" </dev/null
+    link=$(address_list "$address" | awk '{ print $2; exit }')
+  done
+}
+
+# While the link stays up, no failover can have missed this node. After its loss, all other nodes must agree, as at a boot.
+restore_address() { # INTERFACE
+  has_just_run=1 verdict='' told=''
+  while serves && [ -z "$(address_list "$address")" ]; do
+    if why=$(link_dead "$1" "$address"); then
+      has_just_run=''
+    elif decide; then
+      why=$obstacle
+      [ -n "$why" ] || take_address
+      release_lock
+      [ "$active" = "$node" ] || return 0
+      [ -n "$why" ] || { tell "$address is back: no other node has taken over"; return 0; }
+    elif [ "$verdict" = no ]; then
+      tell "$address stays away: $why"
+      return 0
+    fi
+    tell "$address stays away for now: $why"
+    sleep 1
+  done
+}
