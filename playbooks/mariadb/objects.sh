@@ -4,10 +4,11 @@
 # counts if they differ, and if the source has not changed it meanwhile. Only these parts are listed.
 
 # _my_each_kind FUNCTION: prints the queries that FUNCTION CLASS REMEDY QUERY makes for each kind. A QUERY has the columns name and value, and
-# CLASS is an expression of its columns. my_class is the class of what the target must have.
+# CLASS is an expression of its columns. my_class is the class of what the target must have. What only the target lists is no warning: the
+# source leaves out the tables that it has just made or altered.
 _my_each_kind() {
   "$1" "'$my_class'" "copy the standby anew: hawiz run clone --on $to" "select o name, 'exists' value from ($(_my_objects_query)) t"
-  "$1" "'warning'" "compare SHOW CREATE TABLE" "select concat('columns of ', table_schema, '.', table_name) name,
+  "$1" "if('$node' = '$to', 'other', 'warning')" "compare SHOW CREATE TABLE" "select concat('columns of ', table_schema, '.', table_name) name,
       concat(count(*), ', checksum of their names and types ', sum(crc32(concat(column_name, ' ', data_type)))) value
     from information_schema.columns where table_schema not in $(_my_own_schemas) and table_schema <> 'test' group by 1"
   "$1" "if(value = 'BLACKHOLE', 'required', 'other')" "" "select concat('engine of ', table_schema, '.', table_name) name, engine value

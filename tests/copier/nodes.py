@@ -31,7 +31,7 @@ exec "$top/enter" "$to" sh "$top/$to/etc/copier" receive "$(cat /run/name)" "$*"
 
 def program() -> str:
     others = {"state.sh", "snapshots.sh", "btrfs.sh", "zfs.sh"}
-    parts = [SOURCES / "state.sh", SOURCES.parent / "authorized_keys.sh"]
+    parts = [SOURCES / "state.sh", SOURCES.parent / "authorized_keys.sh", SOURCES.parent / "library/disk.sh"]
     parts += [part for part in sorted(SOURCES.rglob("*.sh")) if part.name not in others]
     return "".join(part.read_text() for part in parts) + 'main "$@"\n'
 

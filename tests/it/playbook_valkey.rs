@@ -8,7 +8,9 @@ use testkit::TestCluster;
 /// Runs a script after the playbook's functions. Returns its exit code and all that it prints.
 fn call(script: &str, args: &[&str]) -> (i32, String) {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/playbooks/valkey");
-    let text = format!("exec 2>&1; for f in \"$0\"/*.sh; do . \"$f\"; done; port=6379 vip=10.0.0.9 node=b; {script}");
+    let text = format!(
+        "exec 2>&1; for f in \"$0\"/*.sh \"$0\"/../../crates/core/src/catalog/library/disk.sh; do . \"$f\"; done; port=6379 vip=10.0.0.9 node=b; {script}"
+    );
     let run = |shell: &[&str]| {
         let out = Command::new(shell[0]).args(&shell[1..]).args(["-euc", &text, folder]).args(args).output().ok()?;
         Some((out.status.code().expect("no signal"), String::from_utf8_lossy(&out.stdout).trim().to_string()))

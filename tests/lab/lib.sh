@@ -33,7 +33,7 @@ system() {
   case $lab_system in
     debian-11) lab_suite=bullseye ;;
     debian-13) lab_suite=trixie ;;
-    managers) lab_suite=trixie lab_packages=$lab_packages,sudo,network-manager,firewalld ;;
+    managers) lab_suite=trixie lab_packages=$lab_packages,sudo,libpam-systemd,network-manager,firewalld ;;
     uutils) lab_suite=testing lab_packages=$lab_packages,rust-coreutils,sudo-rs ;;
     machine)
       lab_suite=trixie lab_machines=${HAWIZ_LAB_MACHINES:-${lab_nodes%% *}}

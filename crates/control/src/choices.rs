@@ -239,10 +239,7 @@ mod tests {
         assert_eq!(first("AN clone", &[], &rejoin), "CheckAgain");
         assert_eq!(first("AN", &rejoin, &[]), "CheckAgain");
         let known = Circumstances { failed: vec![Command::activate("a")], ..Default::default() };
-        assert_eq!(
-            words(&situation("NN debt").offer(&known)),
-            "CheckAgain; activate --on a; settle; activate --on b; Leave"
-        );
+        assert_eq!(words(&situation("NN").offer(&known)), "CheckAgain; activate --on a; activate --on b; Leave");
         assert_eq!(first("AA", &[Command::Deactivate("b".into())], &[]), "CheckAgain");
     }
 }

@@ -30,6 +30,7 @@ mod note;
 mod output;
 mod params;
 mod peer_guard;
+pub(crate) mod released;
 mod remote;
 mod resource;
 mod role_guard;

@@ -5,22 +5,11 @@
 //! Invariant: the same commands have the same digest in every version.
 
 use super::time_limits;
-use crate::catalog::DISK;
+use crate::catalog::released::{covered_text, is_covered};
 use crate::digest;
 use crate::plan::{self, Plan, StepKind, Undo};
 use crate::shell::Value;
 use std::collections::HashSet;
-
-/// Lines of the catalogue's library that are newer than a release and only report an error better or sooner. No digest covers them, so
-/// that the answers files of that release stay valid.
-const ONLY_MESSAGE: [&str; 6] = [
-    "# A unit in a restart loop is not waited for.",
-    r#"if [ "${_ran-}$1$_is" = yesactive1 ] && systemctl show -p NRestarts "$(service_unit "$2")" | grep -qE '=([3-9]|..+)$'"#,
-    r#"then service_told "$2" "$2 ends again and again, and systemd restarts it"; _is=5; fi"#,
-    "# The lines of an earlier start would hide the cause.",
-    r#"if _x=$(systemctl show -p InvocationID "$_u" 2>/dev/null | grep -x 'InvocationID=..*'); then"#,
-    r#"_m=$(journalctl -q --no-pager -o cat -n 3 "_SYSTEMD_INVOCATION_ID=${_x#*=}" 2>/dev/null) || :; fi"#,
-];
 
 /// Whether the digests in a plan match its contents. `ways`: also compares the digest of the whole plan, which covers how nodes are
 /// reached. Another control host may reach them in another way.
@@ -55,8 +44,8 @@ pub fn stage_digest(plan: &Plan, stage: &plan::Stage) -> String {
         let StepKind::Change(change) = &mut step.what else { continue };
         let undo = if let Undo::Run(command) = &mut change.undo { Some(command) } else { None };
         for command in [&mut change.run].into_iter().chain(undo) {
-            if command.functions.iter().any(|name| name.starts_with(DISK)) {
-                command.functions.retain(|name| !name.starts_with(DISK));
+            if command.functions.iter().any(|name| !is_covered(name)) {
+                command.functions.retain(|name| is_covered(name));
                 command.text = covered_text(&command.text);
             }
         }
@@ -64,18 +53,7 @@ pub fn stage_digest(plan: &Plan, stage: &plan::Stage) -> String {
     digest::json(&(&plan.env, functions, &stage.when, &stage.done, &stage.when_on, steps))
 }
 
-/// A flush makes no other change, so the answers files of the releases without it stay valid.
-fn covered_text(text: &Value) -> Value {
-    let is_covered = |line: &&[u8]| {
-        let line = line.trim_ascii();
-        !ONLY_MESSAGE.iter().any(|known| line == known.as_bytes()) && !line.starts_with(b"_disk_flush ")
-    };
-    let lines = text.0.split(|byte| *byte == b'\n');
-    let as_released = lines.map(|line| if line == b"  _disk_flush /etc/hawiz" { b"  sync" } else { line });
-    Value(Vec::from_iter(as_released.filter(is_covered)).join(&b'\n'))
-}
-
 fn covered_functions(plan: &Plan, is_called: impl Fn(&String) -> bool) -> Vec<(&String, Value)> {
-    let covered = plan.functions.iter().filter(|(name, _)| is_called(name) && !name.starts_with(DISK));
+    let covered = plan.functions.iter().filter(|(name, _)| is_called(name) && is_covered(name));
     covered.map(|(name, text)| (name, covered_text(text))).collect()
 }

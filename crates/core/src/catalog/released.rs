@@ -1,0 +1,31 @@
+//! The shell text of the catalogue as the digests of commands cover it: without lines that are newer than a release and make no
+//! other change. So the answers files of that release stay valid.
+
+use super::DISK;
+use crate::shell::Value;
+
+/// Lines that only report an error better or sooner.
+const ONLY_MESSAGE: [&str; 6] = [
+    "# A unit in a restart loop is not waited for.",
+    r#"if [ "${_ran-}$1$_is" = yesactive1 ] && systemctl show -p NRestarts "$(service_unit "$2")" | grep -qE '=([3-9]|..+)$'"#,
+    r#"then service_told "$2" "$2 ends again and again, and systemd restarts it"; _is=5; fi"#,
+    "# The lines of an earlier start would hide the cause.",
+    r#"if _x=$(systemctl show -p InvocationID "$_u" 2>/dev/null | grep -x 'InvocationID=..*'); then"#,
+    r#"_m=$(journalctl -q --no-pager -o cat -n 3 "_SYSTEMD_INVOCATION_ID=${_x#*=}" 2>/dev/null) || :; fi"#,
+];
+
+/// Whether the digests cover this function.
+pub fn is_covered(function: &str) -> bool {
+    !function.starts_with(DISK)
+}
+
+/// Flushes are left out too. The boot guard had a `sync` in the place of one.
+pub fn covered_text(text: &Value) -> Value {
+    let counts = |line: &&[u8]| {
+        let line = line.trim_ascii();
+        !ONLY_MESSAGE.iter().any(|known| line == known.as_bytes()) && !line.starts_with(b"_disk_flush ")
+    };
+    let lines = text.0.split(|byte| *byte == b'\n');
+    let as_released = lines.map(|line| if line == b"  _disk_flush /etc/hawiz" { b"  sync" } else { line });
+    Value(Vec::from_iter(as_released.filter(counts)).join(&b'\n'))
+}
