@@ -17,11 +17,27 @@ _sv_outside() {
 
 # Prints a warning for each file that the service writes, and that stays on this node.
 _sv_stray_data_facts() {
-  # shellcheck disable=SC2046
-  _sv_written_files $(_sv_own_processes) | _sv_outside | sort | head -n 20 | while IFS= read -r sv_path; do
+  sv_pids=$(_sv_own_processes)
+  # shellcheck disable=SC2086
+  _sv_recent_data_facts $sv_pids
+  # shellcheck disable=SC2086
+  _sv_written_files $sv_pids | _sv_outside | sort | head -n 20 | while IFS= read -r sv_path; do
     # All nodes may have mounted it.
     case $(stat -f -c %T "$sv_path" 2>/dev/null) in nfs* | cifs | smb* | ceph | gfs* | ocfs2 | lustre | tmpfs) continue ;; esac
     _sv_fact warning "data in $sv_path" "open for writing" "it is outside \`folders\`, so a failover does not move it"
+  done
+}
+
+# _sv_recent_data_facts PID...: names the folders in which their users have written within a day, as PHP does with its sessions.
+# Such files are open only for a moment. Another program may have the same user, so this is no warning.
+_sv_recent_data_facts() {
+  [ $# != 0 ] && [ "$data" != none ] || return 0
+  for sv_uid in $(for sv_pid; do stat -c %u "/proc/$sv_pid" 2>/dev/null || :; done | sort -u | grep -vx '0\|65534'); do
+    timeout 10 find /var/lib /var/spool /var/www /srv /opt -xdev -maxdepth 4 \
+      \( -name '.*' -o -name 'log*' -o -name '*cache*' -o -name tmp -o -name docker -o -name containers \) -prune \
+      -o -type f -uid "$sv_uid" -mtime -1 -size +0 ! -name '*.log' ! -name '*.pid' ! -name '*.lock' -printf '%h\n' 2>/dev/null || :
+  done | sort -u | _sv_outside | head -n 5 | tr '\t' ' ' | while IFS= read -r sv_path; do
+    _sv_fact note "recent files in $sv_path" "are outside \`folders\`, and stay on $node"
   done
 }
 

@@ -67,6 +67,18 @@ _sv_takes_connections() {
   done
 }
 
+# Fails if a web server at a usual port answers, but the application behind it does not. Its default site may be an unused one.
+_sv_reaches_its_application() {
+  case $port in 80) sv_url=http ;; 443) sv_url=https ;; *) return 0 ;; esac
+  sv_url=$sv_url://${vip:-localhost}/
+  case $vip in *:*) sv_url=${sv_url%%:*}://[$vip]/ ;; esac
+  _sv_is_here >/dev/null || return 0
+  sv_code=$(curl -q -gsk --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "$sv_url" 2>/dev/null) || return 0
+  case $sv_code in 502 | 503 | 504) ;; *) return 0 ;; esac
+  echo "$sv_url answers with $sv_code. To make that an outage, give the site file a \`url\` in [service]" >&2
+  return 1
+}
+
 # With KillMode=process, a server can survive its unit.
 _sv_has_no_survivor() {
   _sv_sockets_serve_nobody || return

@@ -1,7 +1,7 @@
 """What a service uses beside its folders is compared between the nodes. As root."""
 
 from tests.apps.site import A, B, Site, site
-from tests.support.story import play, until
+from tests.support.story import VIP, play, until, until
 
 BOTH = """mkdir -p /etc/notes /srv/data/notes/uploads; chown -R notes: /srv/data/notes
 printf '%s\\n' "# written at $(date +%N)" "host = $(uname -n).example.org" 'peers = web1 web2' 'limit = 5' >/etc/notes/notes.conf"""
@@ -71,6 +71,19 @@ def data_outside_the_folders_is_a_warning(hosts: Site) -> None:
     hosts.hawiz("check", "failover", "--strict", code=4, says="`data in /srv/data/notes/notes.db` differs: it is outside `folders`")
 
 
+def short_writes_and_a_dead_application_behind_a_web_server_are_named(hosts: Site) -> None:
+    hosts.set_inputs({"name": "notes", "folders": ["/srv/data/notes"], "port": 8080})
+    hosts.hawiz("setup", "all", "--finish", "--yes")
+    hosts.on(A, "install -D -o notes /etc/hostname /var/lib/php/sessions/sess_1")
+    hosts.hawiz("check", "failover", says="recent files in /var/lib/php/sessions")
+    gateway = "printf 'HTTP/1.0 502 Bad Gateway\\r\\n\\r\\n' >/run/502"
+    hosts.on(A, f"{gateway}; systemd-run -q -u gateway socat TCP-LISTEN:80,fork,reuseaddr 'SYSTEM:sed -n /^.$/q; cat /run/502'")
+    hosts.set_input("port", "80")
+    until(lambda: f"http://{VIP}/ answers with 502" in " ".join(hosts.attempt("status")[1].split()), "status names it")
+    hosts.set_input("port", "8080")
+    hosts.on(A, "systemctl stop gateway; rm -r /var/lib/php")
+
+
 def a_full_disk_of_the_standby_shows_in_status(hosts: Site) -> None:
     hosts.on(B, "mkdir -p /var/lib/hawiz-folders/notes; mount -t tmpfs -o size=1m,nr_inodes=1 disk /var/lib/hawiz-folders/notes")
     hosts.set_inputs({"name": "notes"})
@@ -82,6 +95,7 @@ play(
     site(),
     [other_settings_and_programs_are_warnings, data_outside_the_folders_is_a_warning, a_full_disk_of_the_standby_shows_in_status],
     [
+        short_writes_and_a_dead_application_behind_a_web_server_are_named,
         linked_files_and_named_certificates_count,
         hidden_files_modes_and_served_folders_count_but_unused_files_do_not,
         a_failover_to_a_full_disk_is_refused,

@@ -39,6 +39,7 @@ mod passthrough; // a program on the operator's terminal
 mod phases; // preparation and handover; the shared steps of routes
 mod plan_script; // `--format sh` runs
 mod plans; // the plans of the playbooks, as texts
+mod platforms; // other programs than those of this machine
 mod playbook_aws; // the shipped playbook for Red Hat HA on AWS
 mod playbook_brest; // the shipped playbook for Brest
 mod playbook_format; // mistakes in a playbook are reported at their place

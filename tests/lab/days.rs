@@ -30,7 +30,7 @@ fn a_service_leaves_a_full_root_disk() {
 
 #[test]
 fn an_xcat_pair_is_adopted_without_an_outage() {
-    story("xcat", "days.xcat", 2);
+    story("xcat", "days.xcat", 4);
 }
 
 #[test]

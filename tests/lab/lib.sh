@@ -34,7 +34,7 @@ system() {
     debian-11) lab_suite=bullseye ;;
     debian-13) lab_suite=trixie ;;
     managers) lab_suite=trixie lab_packages=$lab_packages,sudo,libpam-systemd,network-manager,firewalld ;;
-    uutils) lab_suite=testing lab_packages=$lab_packages,rust-coreutils,sudo-rs ;;
+    uutils) lab_suite=testing lab_packages=$lab_packages,rust-coreutils,sudo-rs,util-linux-extra ;;
     machine)
       lab_suite=trixie lab_machines=${HAWIZ_LAB_MACHINES:-${lab_nodes%% *}}
       lab_packages=$lab_packages,udev,linux-image-cloud-amd64,selinux-policy-default,policycoreutils,nfs-kernel-server ;;

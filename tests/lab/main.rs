@@ -16,6 +16,7 @@ mod drill;
 mod failover; // under load, with faults
 mod incidents; // the wizard
 mod osmh;
+mod platforms; // other systems, and real power cuts
 mod service; // with its folders
 mod units; // what systemd says of a service
 mod upgrade; // pairs that a released build has set up

@@ -42,6 +42,12 @@ def cycle(name: str, playbook: str) -> None:
         hosts.has_moved()
         assert hosts.writes() >= written
         hosts.is_healthy()
+        # Only the first node is a virtual machine.
+        if platform.system == "machine":
+            hosts.hawiz("drill", "--yes", says="SELinux does not confine")
+            hosts.hawiz("failover", "--yes", says="done and verified")
+            hosts.has_moved()
+            hosts.is_healthy()
 
         written, lost = hosts.write(), hosts.active
         until(lambda: hosts.writes_on(hosts.standby) >= written, "the standby has the write")

@@ -31,7 +31,7 @@ CIS = """for folder in /tmp /var /home; do echo "$folder $folder none bind,noexe
     printf '%s\\n' 'umask 077' 'TMOUT=900' >/etc/profile.d/cis.sh; echo 'session optional pam_umask.so umask=077' >>/etc/pam.d/common-session
     printf '%s\\n' 'Defaults use_pty, umask=077' 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops
     printf '%s\\n' 'PermitRootLogin no' 'MaxAuthTries 4' 'AllowTcpForwarding no' >/etc/ssh/sshd_config.d/cis.conf
-    ln -sf bash /bin/sh; systemctl restart ssh"""
+    echo "127.0.1.1 $(hostname)" >>/etc/hosts; ln -sf bash /bin/sh; systemctl restart ssh"""
 
 PLATFORMS = {
     "debian-11": Platform("debian-11"),

@@ -115,7 +115,8 @@ fn start(common: &GlobalArgs, shown: &Command, words: &[String]) -> CommandResul
     let style = Style::stdout(color_mode(common), 0);
     let lines = command_lines(&escape_line(&shown.to_string()), 2, style.width).join("\n");
     print(&format!("{}\n", style.paint(Emphasis::Strong, &lines.replacen(' ', "$", 1))));
-    let program = std::env::current_exe().unwrap_or_else(|_| "hawiz".into());
+    // An upgrade may have replaced the file while the wizard was open.
+    let program = std::env::current_exe().ok().filter(|file| file.exists()).unwrap_or_else(|| "/proc/self/exe".into());
     let arguments = flags(common).into_iter().chain(words.iter().map(OsString::from));
     let process = duct::cmd(program, arguments).unchecked().before_spawn(|process| {
         process.arg0(std::env::args_os().next().unwrap_or_else(|| "hawiz".into()));

@@ -2,7 +2,7 @@
 //! other change. So the answers files of that release stay valid.
 
 use super::DISK;
-use crate::shell::Value;
+use crate::shell::{ShellCommand, Value};
 
 /// Lines that only report an error better or sooner.
 const ONLY_MESSAGE: [&str; 6] = [
@@ -17,6 +17,13 @@ const ONLY_MESSAGE: [&str; 6] = [
 /// Whether the digests cover this function.
 pub fn is_covered(function: &str) -> bool {
     !function.starts_with(DISK)
+}
+
+pub fn remove_flushes(command: &mut ShellCommand) {
+    if !command.functions.iter().all(|name| is_covered(name)) {
+        command.functions.retain(|name| is_covered(name));
+        command.text = covered_text(&command.text);
+    }
 }
 
 /// Flushes are left out too. The boot guard had a `sync` in the place of one.

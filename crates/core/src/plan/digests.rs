@@ -5,7 +5,7 @@
 //! Invariant: the same commands have the same digest in every version.
 
 use super::time_limits;
-use crate::catalog::released::{covered_text, is_covered};
+use crate::catalog::released::{covered_text, is_covered, remove_flushes};
 use crate::digest;
 use crate::plan::{self, Plan, StepKind, Undo};
 use crate::shell::Value;
@@ -43,12 +43,7 @@ pub fn stage_digest(plan: &Plan, stage: &plan::Stage) -> String {
     for step in &mut steps {
         let StepKind::Change(change) = &mut step.what else { continue };
         let undo = if let Undo::Run(command) = &mut change.undo { Some(command) } else { None };
-        for command in [&mut change.run].into_iter().chain(undo) {
-            if command.functions.iter().any(|name| !is_covered(name)) {
-                command.functions.retain(|name| is_covered(name));
-                command.text = covered_text(&command.text);
-            }
-        }
+        [&mut change.run].into_iter().chain(undo).for_each(remove_flushes);
     }
     digest::json(&(&plan.env, functions, &stage.when, &stage.done, &stage.when_on, steps))
 }
