@@ -106,6 +106,9 @@ _sv_fact() { printf '%s\t%s\t%s\t%s\n' "$1" "$2" "$3" "${4-}"; }
 # Prints what must be alike on both nodes, and what no copy brings.
 _sv_facts() {
   _sv_storage_facts
+  if [ "$data" = rsync ] && [ -e /sys/fs/selinux/enforce ]; then
+    _sv_fact warning SELinux enabled "copies from a node without it fail, because their files have no labels"
+  fi
   for sv_unit in $units; do
     sv_text=$(systemctl cat "$sv_unit" 2>/dev/null | grep -v '^#\|^$\|hawiz-guard-' | cksum)
     _sv_fact other "text of the unit $sv_unit" "$sv_text" "compare: systemctl cat $sv_unit"

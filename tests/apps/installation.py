@@ -1,7 +1,7 @@
 """What a service uses beside its folders is compared between the nodes. As root."""
 
 from tests.apps.site import A, B, Site, site
-from tests.support.story import VIP, play, until, until
+from tests.support.story import VIP, play, until
 
 BOTH = """mkdir -p /etc/notes /srv/data/notes/uploads; chown -R notes: /srv/data/notes
 printf '%s\\n' "# written at $(date +%N)" "host = $(uname -n).example.org" 'peers = web1 web2' 'limit = 5' >/etc/notes/notes.conf"""
@@ -72,8 +72,7 @@ def data_outside_the_folders_is_a_warning(hosts: Site) -> None:
 
 
 def short_writes_and_a_dead_application_behind_a_web_server_are_named(hosts: Site) -> None:
-    hosts.set_inputs({"name": "notes", "folders": ["/srv/data/notes"], "port": 8080})
-    hosts.hawiz("setup", "all", "--finish", "--yes")
+    protect(hosts, "/srv/data/notes")
     hosts.on(A, "install -D -o notes /etc/hostname /var/lib/php/sessions/sess_1")
     hosts.hawiz("check", "failover", says="recent files in /var/lib/php/sessions")
     gateway = "printf 'HTTP/1.0 502 Bad Gateway\\r\\n\\r\\n' >/run/502"

@@ -28,6 +28,8 @@ def agreement(question: str) -> str:
         return "\r"
     if word := re.search(r"Type `(\S+)`.*:$", prompt):
         return word[1] + "\r"
+    if first := re.search(r"Which node has the data.*\((\w+),", prompt):
+        return first[1] + "\r"
     if "What now?" in prompt:
         return "q\r"
     assert "[y]es" in prompt, f"an unexpected question:\n{question}"

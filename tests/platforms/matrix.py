@@ -33,6 +33,9 @@ def adopt(hosts: Site, platform: Platform) -> None:
 def cycle(name: str, playbook: str) -> None:
     platform = PLATFORMS[name]
     os.environ |= {"HAWIZ_LAB_SYSTEM": platform.system, "HAWIZ_LAB_FS": "xfs"}
+    # rsync copies the labels of SELinux, so both nodes need it.
+    if playbook == "service":
+        os.environ["HAWIZ_LAB_MACHINES"] = "web1 web2"
     with before_hawiz(playbook) as hosts:
         adopt(hosts, platform)
         for trial in platform.trials:
@@ -42,7 +45,7 @@ def cycle(name: str, playbook: str) -> None:
         hosts.has_moved()
         assert hosts.writes() >= written
         hosts.is_healthy()
-        # Only the first node is a virtual machine.
+        # The first node is a virtual machine in any case.
         if platform.system == "machine":
             hosts.hawiz("drill", "--yes", says="SELinux does not confine")
             hosts.hawiz("failover", "--yes", says="done and verified")

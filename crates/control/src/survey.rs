@@ -98,6 +98,10 @@ impl Survey<'_> {
                 format!("hawiz made {last} active last. If {active} has started by itself, {last} may have newer data");
             situation.remarks.push(text);
         }
+        if situation.holders().len() > 1 && situation.is_replicated && situation.nodes.iter().all(|node| node.is_new) {
+            let text = "hawiz has not set these nodes up. After an installation, each runs a server of its own";
+            situation.remarks.push(text.into());
+        }
         let has_one_holder = situation.holders().len() == 1;
         for node in
             situation.nodes.iter_mut().filter(|node| node.role == Role::Standby && has_one_holder).take(MAX_LAGS)

@@ -73,7 +73,7 @@ impl Operation {
     }
     /// Checks whether a unit runs.
     pub fn checks_unit(&self) -> bool {
-        self.does(Verb::Asks, &[Subject::Unit])
+        self.does(Verb::Asks, &[Subject::Unit]) || self.does(Verb::Denies, &[Subject::Unit])
     }
     /// Checks where an address is.
     pub fn checks_address(&self) -> bool {
