@@ -152,7 +152,7 @@ _my_copy() {
   my_state=$(_my_state_at "$my_place" "$my_said")
   printf '%s\n' "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) reset master; set global gtid_binlog_state = '$my_state';" \
     "set global gtid_slave_pos = '$my_place';" "change master to master_host = '$my_lead', master_port = $port, master_use_gtid = slave_pos,
-    master_delay = $link_delay, $my_new;" | _my_secret_sql
+    master_delay = $link_delay, $my_new;" | _my_secret_sql && _my_flush_link
 }
 
 # _my_is_whole: has this node each database, table, view, routine, trigger and event of the primary?

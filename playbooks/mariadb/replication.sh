@@ -215,10 +215,15 @@ _my_new_link() {
 # _my_connect POSITION HOST PORT [OPTIONS]: starts the replication there. The connection keeps all other options.
 _my_connect() {
   { echo "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) stop slave;"
+    # A power cut may have left empty files of a connection, which refuse a new one.
+    [ "${my_links-}" != 0 ] || echo "reset slave all;"
     [ "$1" = "$link_applied" ] || echo "set global gtid_slave_pos = '$1';"
     printf 'change master to master_host = %s, master_port = %s, master_use_gtid = slave_pos%s;\n' "$(_my_text "$2")" "$3" "${4:+, $4}"
-    echo "start slave;"; } | _my_secret_sql
+    echo "start slave;"; } | _my_secret_sql && _my_flush_link
 }
+
+# _my_flush_link: MariaDB does not flush the files of its connection when it makes or removes them.
+_my_flush_link() { my_find_data && _disk_flush "$my_data"/*.info "$my_data"/*relay-bin*.index; }
 
 # _my_await_link: waits until this node follows.
 _my_await_link() {

@@ -110,6 +110,7 @@ my_promote() {
       return 1
     fi
   fi
+  _my_flush_link || return
   [ -z "${to_address-}" ] || return 0
   _my_take_events unknown && { _my_has_semi unknown || _my_take_semi unknown; }
 }

@@ -40,12 +40,12 @@ def cut_after(hosts: Site, words: tuple[str, ...], step: str) -> str | None:
     return change and change[1]
 
 
-def the_wizard_mends_it(hosts: Site, node: str) -> None:
+def the_wizard_mends_it(hosts: Site, node: str, has_standby: bool) -> None:
     hosts.power(node, "on")
     for _ in range(3):
         screen = start(hosts)
         text = follow(screen)
-        assert "name cannot be read" not in text
+        assert "name cannot be read" not in text and not (has_standby and "$ hawiz run clone" in text)
         if screen.code == 0:
             break
     assert screen.code == 0, "it needs a person"
@@ -59,7 +59,7 @@ def play(playbook: str, procedure: str, step: str) -> int:
         node = cut_after(hosts, ("setup", "all") if procedure == "setup" else ("failover",), step)
         if not node:
             return NO_SUCH_STEP
-        the_wizard_mends_it(hosts, node)
+        the_wizard_mends_it(hosts, node, has_standby=procedure == "failover")
         assert hosts.writes() > written, "an acknowledged write is lost"
         # Both nodes must be whole.
         hosts.hawiz("failover", "--yes", says="done and verified")
