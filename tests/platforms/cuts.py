@@ -44,7 +44,7 @@ def the_wizard_mends_it(hosts: Site, node: str, has_standby: bool) -> None:
     hosts.power(node, "on")
     for _ in range(3):
         screen = start(hosts)
-        text = follow(screen)
+        text = follow(screen, lambda question: "how was it settled" in question)
         assert "name cannot be read" not in text and not (has_standby and "$ hawiz run clone" in text)
         if screen.code == 0:
             break
