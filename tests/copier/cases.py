@@ -267,7 +267,7 @@ def a_busy_sqlite_database_arrives_whole_and_then_as_it_is(_: None) -> None:
 def a_sender_without_room_hands_over(_: None) -> None:
     with nodes() as (a, b):
         a.stand_in("mkdir", 'case $* in */srv/* | */var/lib/*) echo "No space left on device" >&2; exit 1 ;; esac')
-        a.stand_in("sync", "case $1 in /var/lib/hawiz-folders/a) ln -s /dev/full $1/state.new ;; esac")
+        a.stand_in("sync", "case $2 in /var/lib/hawiz-folders/a) ln -s /dev/full $2/state.new ;; esac")
         (a.store / "state.new").symlink_to("/dev/full")
         with contextlib.closing(sqlite3.connect(a.folder / "app.db", isolation_level=None, check_same_thread=False)) as database:
             database.executescript("PRAGMA synchronous = off; CREATE TABLE t (n)")

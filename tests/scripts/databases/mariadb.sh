@@ -93,11 +93,11 @@ case_a_standby_that_lags_replaces_a_lost_primary() {
   sql a "kill $blocker; start slave sql_thread"
 
   say "the promotion fails: a has the address, but takes no writes until the run is resumed"
-  mkdir "$dir/a/conf.d/hawiz.cnf.new"
+  mkdir "$dir/a/conf.d/hawiz.cnf.hawiz-new"
   refused 6 "Promote a" resume --attest b --yes
   [ -n "$(in_net a ip -o addr show to "$vip")" ]
   if put 1000008; then exit 1; fi
-  rmdir "$dir/a/conf.d/hawiz.cnf.new"
+  rmdir "$dir/a/conf.d/hawiz.cnf.hawiz-new"
   hz resume --attest b --yes
   put 1000004
   [ "$(sql a "select group_concat(n) from app.written where n > 1000000")" = "1000001,1000002,1000004" ]

@@ -115,8 +115,8 @@ fn apply_change(cx: &mut Context, step: &Step, change: &Change, node: &str) -> S
                     record_not_started(cx, step, node, why, intent.attempt)?;
                     continue;
                 }
-                if let (AttemptEnd::Exit(code), true) = (&attempt.end, cx.run.history().is_outdated(step)) {
-                    let why = "the source has been active since".into();
+                if let (AttemptEnd::Exit(code), Some(why)) = (&attempt.end, why_outdated(cx, step, &intent)) {
+                    let why = why.into();
                     record_failure(
                         cx,
                         step,
@@ -175,6 +175,17 @@ fn apply_change(cx: &mut Context, step: &Step, change: &Change, node: &str) -> S
             }
         }
     }
+}
+
+/// Why the end of an attempt of an earlier invocation says nothing about the present. Then the step begins anew, with its check.
+fn why_outdated(cx: &Context, step: &Step, intent: &Intent) -> Option<&'static str> {
+    if cx.run.history().is_outdated(step) {
+        return Some("the source has been active since");
+    }
+    let boots = intent.claim.as_ref().zip(cx.run.state.seen.get(&intent.node));
+    let has_booted = boots.is_some_and(|(claim, (_, boot))| !claim.boot.is_empty() && claim.boot != *boot);
+    (has_booted && step.done().is_some() && cx.run.history().provides_service(step))
+        .then_some("its node has booted since")
 }
 
 /// Checks first. If the change is needed, records the intent and runs it.

@@ -87,3 +87,15 @@ fn a_power_cut_at_any_record_of_a_rollback_undoes_everything_once() {
         assert!(s.cluster().locks.is_empty(), "cut {half}: a lock is left");
     }
 }
+
+#[test]
+fn a_part_of_the_service_that_a_boot_has_taken_away_is_given_again_by_the_first_resume() {
+    let plan = exclusive(plan(vec![stage("take", Gate::Open, vec![change("vip", "a").exclusive()])]));
+    let mut s = Story::new(plan).on("a$ make vip", Trigger::Down("a"));
+    s.runbook();
+    s.cluster().down.clear();
+    s.cluster().facts.remove("vip");
+    s.cluster().boots.insert("a".into(), "boot2".into());
+    assert_eq!(sitting(&mut s), Some(Exit::Ok), "{}", log(&s));
+    assert_eq!(s.cluster().trace, ["make vip", "make vip"]);
+}
