@@ -8,6 +8,7 @@
 mod actions;
 mod captures;
 mod compile;
+mod context;
 mod copy;
 mod decisions;
 pub mod drill;
@@ -28,15 +29,17 @@ pub mod scripts;
 mod service;
 mod stages;
 mod steps;
+mod template;
 
+pub use context::PlanContext;
 use decisions::Decisions;
 pub use failover::{FailoverRequest, known_source, known_target};
 use hawiz_core::plan::{plan_digest, stage_digest};
 pub use identity::identify;
 use node_set::NodeSet;
 pub use origins::{Call, Origins};
-pub use scope::{Binding, PlanContext, StepLocation};
-pub(crate) use scope::{TemplatePart, parse_template};
+pub use scope::{Binding, StepLocation};
+pub(crate) use template::{TemplatePart, parse_template};
 
 use crate::playbook::{MOST, Playbook};
 use crate::site::Site;

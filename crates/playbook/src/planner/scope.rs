@@ -5,16 +5,12 @@
 //!
 //! A name may be an input, the item of a loop, a variable of a node, a role, or a value that is known only at run time.
 
-use super::RoleBindings;
-use super::node_set::NodeSet;
-use crate::planner::functions::FunctionTable;
+use super::{PlanContext, RoleBindings, TemplatePart, parse_template};
 use hawiz_core::catalog::{self, Param, ParamList};
-use hawiz_core::plan::{Identity, NAMED, Node};
+use hawiz_core::plan::{Identity, Node};
 use hawiz_core::problem::did_you_mean;
 use hawiz_core::shell::{BEFORE_VAR, RuntimeVar, StdinPart, Value, Word, WordPart};
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::rc::Rc;
 use std::sync::Arc;
 
 /// Shell variables that hawiz sets for texts of the catalogue.
@@ -62,89 +58,6 @@ impl StepLocation {
             StepLocation::Node(name) | StepLocation::Role { name, .. } => name.clone(),
             StepLocation::Here => "here".into(),
             StepLocation::OneOf(nodes) => format!("one of {}", nodes.join(" ")),
-        }
-    }
-}
-
-/// The names of the whole plan.
-#[derive(Debug, Default)]
-pub struct PlanContext {
-    /// Steps are compiled only to find out what the system owns.
-    pub(super) is_for_identity: bool,
-    pub names: BTreeMap<String, Binding>,
-    /// Inputs without a value, each with the input that the user must set. In `names` they are empty.
-    pub absent: BTreeMap<String, String>,
-    /// Inputs that the user must set because a step uses them.
-    missed: RefCell<BTreeSet<String>>,
-    /// Questions for roles without a node that were used since the last call of `ask_for_missing_roles`.
-    pub role_questions: RefCell<BTreeSet<String>>,
-    pub nodes: Vec<Node>,
-    /// Indexes of `nodes`, by name.
-    pub(super) positions: HashMap<String, usize>,
-    pub(super) identity: Identity,
-    /// Defaults of `[node-vars]`, as written.
-    pub node_defaults: BTreeMap<String, Option<String>>,
-    /// Captures: name → (step id, whether there is one value for each node).
-    pub captures: BTreeMap<String, (String, bool)>,
-    /// Roles: name → the step that finds it.
-    pub roles: BTreeMap<String, String>,
-    /// The functions that texts may call.
-    pub functions: Rc<FunctionTable>,
-    /// `None` unless the caller wants them.
-    pub(super) origins: Option<Rc<RefCell<super::Origins>>>,
-    /// The meaning of `all` and `peers` in the whole plan.
-    all: NodeSet,
-    peers: NodeSet,
-    /// The hints for unknown names, by the name and those of the loops.
-    hints: RefCell<HashMap<Vec<String>, Option<String>>>,
-}
-
-impl PlanContext {
-    /// Sets the meaning of `all` and `peers` in the whole plan. `all` excludes nodes that are lost or off.
-    pub(super) fn usual(&mut self, all: &NodeSet, target: Option<&str>) {
-        (self.all, self.peers) = (all.clone(), all.without(target));
-        // The captures and roles of the procedure follow, and they are known names.
-        self.hints.take();
-    }
-
-    pub(super) fn node(&self, name: &str) -> Option<&Node> {
-        self.positions.get(name).map(|at| &self.nodes[*at])
-    }
-
-    /// Notes that a step uses this name. If it is an input, it must have a value.
-    pub fn uses(&self, name: &str) {
-        if let Some(input) = self.absent.get(name) {
-            self.missed.borrow_mut().insert(input.clone());
-        }
-    }
-    /// Returns the question for a role without a node, and notes it.
-    pub fn ask_for_role(&self, cast: &RoleBindings, role: &str) -> String {
-        let question = cast.role_question(role);
-        self.role_questions.borrow_mut().insert(question.clone());
-        question
-    }
-    /// Resolves names without noting that a step uses them.
-    pub fn unnoticed<T>(&self, resolve: impl FnOnce() -> T) -> T {
-        let (missed, questions) = (self.missed.take(), self.role_questions.take());
-        let resolved = resolve();
-        self.missed.replace(missed);
-        self.role_questions.replace(questions);
-        resolved
-    }
-    /// Returns the inputs that lacked a value since the last call.
-    pub fn take_missed(&self) -> BTreeSet<String> {
-        self.missed.take()
-    }
-
-    /// Returns the key under which a run finds the captures of these nodes. A set such as `peers` may mean other nodes in a used
-    /// procedure. Then the key lists the nodes.
-    fn base(&self, set: &str, nodes: &NodeSet) -> String {
-        let usual = if set == "all" { &self.all } else { &self.peers };
-        // Only a failover uses procedures for different nodes.
-        if self.all.is_empty() || usual == nodes {
-            set.to_string()
-        } else {
-            format!("{NAMED}{}", nodes.to_vec().join(" "))
         }
     }
 }
@@ -500,43 +413,6 @@ impl catalog::ParamResolver for AssumedScope<'_> {
 /// Joins values.
 pub fn join(items: &[Value], with: &[u8]) -> Value {
     Value(items.iter().map(|v| v.0.as_slice()).collect::<Vec<_>>().join(with))
-}
-
-pub(crate) enum TemplatePart {
-    Text(String),
-    Name(String),
-}
-
-/// Splits `text {name} {{ text`.
-pub(crate) fn parse_template(text: &str) -> Result<Vec<TemplatePart>, String> {
-    let mut out = Vec::new();
-    let mut plain = String::new();
-    let mut rest = text;
-    while let Some(at) = rest.find('{') {
-        plain.push_str(&rest[..at]);
-        rest = &rest[at + 1..];
-        if let Some(more) = rest.strip_prefix('{') {
-            plain.push('{');
-            rest = more;
-            continue;
-        }
-        let end =
-            rest.find('}').ok_or_else(|| format!("`{{` without `}}` in `{text}`; a brace itself is written `{{{{`"))?;
-        let name = &rest[..end];
-        if name.is_empty() || !name.bytes().all(|c| c.is_ascii_alphanumeric() || b"_.".contains(&c)) {
-            return Err(format!("`{{{name}}}` is not a name; a brace itself is written `{{{{`"));
-        }
-        if !plain.is_empty() {
-            out.push(TemplatePart::Text(std::mem::take(&mut plain)));
-        }
-        out.push(TemplatePart::Name(name.to_string()));
-        rest = &rest[end + 1..];
-    }
-    plain.push_str(rest);
-    if !plain.is_empty() || out.is_empty() {
-        out.push(TemplatePart::Text(plain));
-    }
-    Ok(out)
 }
 
 /// Joins adjacent texts.

@@ -1,7 +1,8 @@
 //! Compiles a step of the playbook: one instance for each node and each item of its loops.
 
+use super::PlanContext;
 use super::compile::{Compiled, Wrong, look};
-use super::scope::{Binding, PlanContext, Scope, StepLocation};
+use super::scope::{Binding, Scope, StepLocation};
 use super::{Planner, RoleBindings};
 use crate::playbook::{Early, Located, OnFailure, Parallel, Place, Same, Stage, Step};
 use hawiz_core::catalog::{self, Action};
