@@ -456,6 +456,22 @@ _pg_stop() {
   for pg_pid in $(_pg_processes); do kill -s QUIT "$pg_pid" 2>/dev/null || :; done
 }
 
+# _pg_stop_promptly: like _pg_stop for a server that runs, but returns as soon as
+# that has ended. The stop command of a unit looks only ten times a second, and
+# systemd goes on without its client.
+_pg_stop_promptly() {
+  if [ -z "$pg_unit" ] || [ ! -d /run/systemd/system ]; then _pg_stop; return; fi
+  systemctl stop "$pg_unit" &
+  pg_client=$! pg_looks=0
+  while [ "$pg_looks" -lt 200 ] && kill -0 "$pg_client" 2>/dev/null; do
+    # The server removes this file last.
+    if [ ! -e "$pg_data/postmaster.pid" ]; then kill "$pg_client" 2>/dev/null || :; return 0; fi
+    sleep 0.005
+    pg_looks=$((pg_looks + 1))
+  done
+  wait "$pg_client" && _pg_stop
+}
+
 # _pg_has_room: fails if the disk of the data, the WAL or a tablespace is full.
 _pg_has_room() { _node_has_room "$pg_data" "$pg_data/pg_wal" "$pg_data"/pg_tblspc/*; }
 
@@ -486,7 +502,7 @@ _pg_stop_primary() {
   _pg_hurry "$pg_main" "$pg_others" </dev/null >/dev/null 2>&1 &
   pg_hurry=$! pg_done=0
   [ -z "$pg_full" ] || _pg_make_room_at_stop "$pg_main"
-  pg_do stop || pg_done=$?
+  _pg_stop_promptly || pg_done=$?
   kill "$pg_hurry" 2>/dev/null || :
   set -- "$pg_data"/pg_wal/archive_status/*.ready
   if [ -e "$1" ]; then
