@@ -3,6 +3,7 @@
 import sys
 import time
 
+from tests.incidents.operator import start
 from tests.services.pair import COPIER, FOLDER, NODES, Pair, pair
 from tests.support.story import play, until
 
@@ -169,6 +170,13 @@ def a_failed_start_returns(hosts: Pair) -> None:
     hosts.hawiz("failover", "--yes", "--rollback-after", "60s", code=9)
     hosts.hawiz("failover", "--yes", code=6)
     hosts.hawiz("rollback", "--yes", code=9)
+    # On a terminal it returns without the menu, and the menu's undo claims no loss.
+    for words, keys in ((("--rollback-after", "60s"), ()), ((), ("u\r", "y\r"))):
+        screen = start(hosts, "--site", str(hosts.site), "failover", "--yes", *words)
+        for key in keys:
+            assert screen.question(), screen.text()
+            screen.type(key)
+        assert screen.question() is None and screen.code == 9 and "has been active" not in screen.text(), screen.text()
     assert not client.missing()
     hosts.on(A, "rm /run/broken")
     # The timer comes while a migration has damaged the data and is about to fail.

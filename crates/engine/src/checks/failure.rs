@@ -124,6 +124,9 @@ pub(crate) fn decide_after_failure(
         cx.nodes.observe_service(cx.run)?;
         outage::report_outage(cx)?;
     }
+    if let Some(why) = cx.run.time_left().and_then(|_| cx.run.reason_to_stay(&[])) {
+        cx.run.report_staying(&why)?;
+    }
     let offers = failure_choices(cx, step, node);
     let output = if failed.output.is_empty() { failed.tail.clone() } else { failed.output.clone() };
     let lines = failed.describe();

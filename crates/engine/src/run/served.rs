@@ -50,8 +50,10 @@ impl<'p> History<'p, '_> {
         let is = |step: &Step, kind: fn(&Operation) -> bool| matches!(&step.what, StepKind::Change(c) if kind(&c.kind));
         // A start that succeeded at first counts as failed too, if the service dies before the end of the run.
         let has_failed = |step: &Step| {
-            matches!(self.state.outcome(&step.instance), Some(Outcome::Failed(_)))
-                && !self.state.steps[&step.instance].has_succeeded
+            let state = &self.state.steps[&step.instance];
+            // At the menu, a step whose attempt has failed has no outcome yet.
+            let is_open = state.outcome.is_none() && state.unfinished_attempt().is_none();
+            (is_open || matches!(state.outcome, Some(Outcome::Failed(_)))) && !state.has_succeeded
         };
         tried.iter().any(|step| is(step, Operation::takes_folders))
             && tried.iter().all(|step| is(step, Operation::only_equips) || has_failed(step))
