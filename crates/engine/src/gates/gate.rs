@@ -86,6 +86,11 @@ pub(crate) fn lock_and_ask(cx: &mut Context) -> EngineResult<bool> {
     early::overview_was_read(cx);
     if took.is_some_and(|took| !took.is_zero()) {
         failover::recheck_source(cx)?;
+        // A lost node that has come back meanwhile has data that the operator has not agreed to lose.
+        let stage = &cx.run.plan.stages[cx.run.position.stage];
+        if stage.gate == Gate::Open {
+            failover::report_power_state(cx, stage)?;
+        }
     }
     refresh_if_old(cx, took)?;
     cx.run.position.gate = GateState::Passed;

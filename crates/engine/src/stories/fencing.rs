@@ -62,3 +62,21 @@ fn a_planned_failover_is_suggested_if_the_device_fails_and_the_node_lives() {
     assert_eq!(s.exit(), 6);
     assert!(s.has_said("if b still serves, this keeps its data:  hawiz failover --from b --to a"));
 }
+
+#[test]
+fn a_node_that_was_off_and_boots_during_the_question_is_not_cut_without_its_gate() {
+    for has_booted in [false, true] {
+        let mut plan = unplanned();
+        plan.stages[0].gate = Gate::Open;
+        let mut s = Story::new(plan).fact("off");
+        if has_booted {
+            s = s.on("is off already", Trigger::NoFact("off"));
+        }
+        s.settings.always_asks = true;
+        s.takes.set(1);
+        s.run_with_operator(&[Answer::Yes, Answer::Yes, Answer::Yes]);
+        assert_eq!(s.has_said("the power of b is on again"), has_booted);
+        assert_eq!(s.has_said("[done] y"), !has_booted);
+        assert!(!has_booted || s.requests("make off").is_empty());
+    }
+}
