@@ -40,7 +40,8 @@ impl Planner<'_> {
             if is_of_device(name) && pb.input(name).is_none() {
                 self.world.names.insert(name.value.clone(), Binding::Secret(name.value.clone()));
             } else if !pb.inputs.iter().any(|(n, i)| n.value == name.value && i.kind == InputKind::Secret) {
-                let hint = did_you_mean(&name.value, known());
+                let unused = || Some("no fence device or receiver uses it either: remove it".into());
+                let hint = did_you_mean(&name.value, known()).or_else(unused);
                 self.site_problem(Some(&name.span), format!("the playbook has no secret `{}`", name.value)).hint = hint;
             }
         }
