@@ -280,6 +280,19 @@ fn a_failover_with_a_limit_returns_after_a_failure_a_hang_and_a_silence() {
 }
 
 #[test]
+fn a_stopped_activation_claims_no_outage_while_the_service_answers() {
+    for is_answering in [false, true] {
+        let cluster = TestCluster::new(&format!("{PLAYBOOK}{SERVICE}"));
+        put(&cluster, "a/fails");
+        if is_answering {
+            put(&cluster, "a/answers");
+        }
+        let output = cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
+        assert_eq!(output.out.contains("NO NODE IS ACTIVE"), !is_answering, "{}", output.out);
+    }
+}
+
+#[test]
 fn a_failover_stays_if_the_way_back_could_lose_writes() {
     let later = |undo: &str| {
         let step =

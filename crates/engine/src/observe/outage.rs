@@ -7,8 +7,8 @@
 
 use crate::prover::power::Power;
 use crate::run::reply::LookRequest;
-use crate::{Context, EngineResult};
-use hawiz_core::plan::{DOWN, Look, LookAnswer, LookPurpose, Proof, Step, StepKind};
+use crate::{Context, EngineResult, verify};
+use hawiz_core::plan::{DOWN, Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
 use hawiz_core::records::event::{Event, PeerStatus};
 use hawiz_core::records::run_state::check_name;
 use std::time::Duration;
@@ -102,7 +102,10 @@ pub(crate) fn service_state(cx: &mut Context) -> ServiceState {
         let answers: Vec<_> =
             own.map(|((_, step, look, on), result)| (check_name(&step.instance, on), *look, result.answer)).collect();
         let activity = match asked.contains(node) {
-            true => activity(cx, node, &answers),
+            true => match activity(cx, node, &answers) {
+                Activity::Partly if serves_all_the_same(cx, node) => Activity::PerhapsPartly,
+                activity => activity,
+            },
             false if is_still_off(cx, node) => Activity::Inactive,
             false => Activity::Unknown,
         };
@@ -111,6 +114,13 @@ pub(crate) fn service_state(cx: &mut Context) -> ServiceState {
         }
     }
     ServiceState(states)
+}
+
+/// A node that was started without hawiz may serve its clients without some of the changes of `activate`.
+fn serves_all_the_same(cx: &mut Context, node: &str) -> bool {
+    let plan = cx.run.plan;
+    let is_activated = plan.procedure == Procedure::Activate && plan.target.as_deref() == Some(node);
+    is_activated && !cx.run.state.undoing && verify::may_target_serve(cx).unwrap_or(false)
 }
 
 /// Whether a node was fenced or attested, and nothing says that it is back.
