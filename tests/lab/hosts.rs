@@ -21,6 +21,7 @@ const ROOM: Duration = Duration::from_secs(900);
 const NO_ROOM: i32 = 75;
 /// How long a whole command is waited for.
 const ANY_COMMAND: Duration = Duration::from_secs(900);
+const ANY_SCRIPT: Duration = Duration::from_secs(2 * 3600);
 
 pub fn script(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab").join(name)
@@ -253,11 +254,19 @@ impl Drop for Lab {
         ] {
             assert_eq!(left(dir), 0, "something of {token} is left in {dir}");
         }
-        let disks = std::fs::read_dir("/sys/block").into_iter().flatten().flatten();
-        let disks = disks.filter_map(|d| std::fs::read_to_string(d.path().join("loop/backing_file")).ok());
         // (The name of one run may begin like another's.)
         let run = format!("{}/", self.run.display());
-        assert_eq!(disks.filter(|file| file.contains(&run)).count(), 0, "a disk is left");
+        let has_disk = || {
+            let disks = std::fs::read_dir("/sys/block").into_iter().flatten().flatten();
+            let mut files = disks.filter_map(|d| std::fs::read_to_string(d.path().join("loop/backing_file")).ok());
+            files.any(|file| file.contains(&run))
+        };
+        // The mount namespace of another test may hold a copy of its mount for a while.
+        let until = Instant::now() + PATIENCE;
+        while has_disk() {
+            assert!(Instant::now() < until, "a disk is left");
+            std::thread::sleep(Duration::from_millis(200));
+        }
         let mounts = std::fs::read_to_string("/proc/self/mounts").expect("there is /proc");
         assert!(!mounts.contains(&run), "{mounts}");
         assert!(!self.run.exists());
@@ -274,6 +283,17 @@ pub fn run_to_end(command: &mut Command) -> Output {
 /// The same with this as its input: less than a pipe holds.
 #[track_caller]
 pub fn run_with_input(command: &mut Command, input: &str) -> Output {
+    run_within(ANY_COMMAND, command, input)
+}
+
+/// Like `run_to_end`, for a script of many commands. With all its cases, it may take an hour.
+#[track_caller]
+pub fn run_script(command: &mut Command) -> Output {
+    run_within(if testkit::all_wanted() { ANY_SCRIPT } else { ANY_COMMAND }, command, "")
+}
+
+#[track_caller]
+fn run_within(limit: Duration, command: &mut Command, input: &str) -> Output {
     let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let mut child = child.expect("what the lab runs is there");
     // One that does not read what it is given says so by its exit code.
@@ -282,7 +302,7 @@ pub fn run_with_input(command: &mut Command, input: &str) -> Output {
         read_in_background(child.stdout.take().expect("piped")),
         read_in_background(child.stderr.take().expect("piped")),
     ];
-    let until = Instant::now() + ANY_COMMAND;
+    let until = Instant::now() + limit;
     let status = loop {
         let status = child.try_wait().expect("a child of ours");
         if let Some(status) = status

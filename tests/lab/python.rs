@@ -1,6 +1,6 @@
 //! The stories in Python, which boot their own hosts.
 
-use crate::hosts::{can_boot, run_to_end, text};
+use crate::hosts::{can_boot, run_script, text};
 use std::process::{Command, Output};
 use testkit::Story;
 
@@ -15,7 +15,7 @@ fn command(line: &str) -> Command {
 /// Plays a story with every `n`-th of its long cases, if the hosts of its world can be booted.
 #[track_caller]
 pub fn story(world: &str, line: &str, n: usize) {
-    let script = |cases: &str| -> Output { run_to_end(command(line).env("HAWIZ_CASES", cases)) };
+    let script = |cases: &str| -> Output { run_script(command(line).env("HAWIZ_CASES", cases)) };
     if can_boot(line, world) {
         Story::new(script).sampled(n).play();
     }
@@ -25,7 +25,7 @@ pub fn story(world: &str, line: &str, n: usize) {
 #[track_caller]
 pub fn campaign(world: &str, line: &str) {
     if can_boot(line, world) {
-        let out = run_to_end(&mut command(line));
+        let out = run_script(&mut command(line));
         assert!(out.status.success(), "{}\n{}", text(&out.stdout), text(&out.stderr));
     }
 }

@@ -89,7 +89,7 @@ def setup_needs_no_outage_and_no_full_copy(hosts: Pair) -> None:
     else:
         hosts.hawiz("setup", *hosts.kind.nodes, "--yes")
     hosts.is_healthy()
-    assert traces() == before, "the service was interrupted"
+    assert (after := traces()) == before, f"the service was interrupted: {before} became {after}"
     # A full copy that was only put off would come with the failover.
     target = hosts.standby
     a_planned_failover_loses_nothing(hosts)

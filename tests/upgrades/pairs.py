@@ -32,7 +32,9 @@ class Kind:
     processes: str
 
 
-PSQL = f"PGCONNECT_TIMEOUT=2 PGPASSWORD=secret psql -XAtqw -h {VIP} -U xcatadm xcatdb -c"
+# A new backend has the same command line for a moment.
+POSTMASTER = "pgrep -of 'bin/postgre[s] -D'"
+PSQL = f"PGCONNECT_TIMEOUT=10 PGPASSWORD=secret psql -XAtqw -h {VIP} -U xcatadm xcatdb -c"
 CURL = "curl --noproxy '*' -fsS -m 10"
 XCAT = f"""cd /; systemctl start postgresql@15-main; {SQL} -c "alter role xcatadm password 'secret'"
     echo 'host xcatdb xcatadm 10.5.106.1/32 md5' >>/etc/postgresql/15/main/pg_hba.conf; systemctl reload postgresql@15-main"""
@@ -51,7 +53,7 @@ KINDS = {
         (f"{SQL} -c '{TABLE}' -c 'create table ballast as select generate_series(1, {BALLAST // 36})'", ":"),
         f'{PSQL} "insert into numbers values ($1)"',
         f"{PSQL} 'table numbers'",
-        "pgrep -f 'bin/postgre[s] -D'",
+        POSTMASTER,
     ),
     "xcat": Kind(
         "document",
@@ -64,7 +66,7 @@ KINDS = {
         ),
         f'{PSQL} "insert into numbers values ($1)"',
         f"{PSQL} 'table numbers'",
-        "pgrep -f 'bin/postgre[s] -D' && systemctl show -p MainPID xcatd named isc-dhcp-server",
+        f"{POSTMASTER} && systemctl show -p MainPID xcatd named isc-dhcp-server",
     ),
 }
 
