@@ -146,8 +146,11 @@ fn one_machine_behind_two_names_is_refused() {
         ended.out,
         ended.err
     );
-    let ended = cluster.hawiz(&["failover", "--yes"]).exits_with(4);
-    assert!(ended.err.starts_with("error: a and b are one machine (same identity): two names"), "{}", ended.err);
+    // `status` would see a split brain, and advise to stop the only active node.
+    for command in [&["failover", "--yes"][..], &["status"]] {
+        let ended = cluster.hawiz(command).exits_with(4);
+        assert!(ended.err.starts_with("error: a and b are one machine (same identity): two names"), "{}", ended.err);
+    }
     assert_eq!((cluster.trace("a"), cluster.trace("b")), before);
 }
 

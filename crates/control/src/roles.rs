@@ -109,7 +109,7 @@ fn runs_on(step: &Step, node: &str) -> bool {
 }
 
 /// Refuses two names of one machine: they would look like two active nodes.
-fn refuse_duplicate_nodes(nodes: &[String], fleet: &mut dyn NodeClient) -> Result<(), Fatal> {
+pub fn refuse_duplicate_nodes(nodes: &[String], fleet: &mut dyn NodeClient) -> Result<(), Fatal> {
     let mut identities: BTreeMap<String, String> = BTreeMap::new();
     for (node, greeting) in nodes.iter().zip(fleet.greet_all(nodes)) {
         if let Some(id) = greeting.ok().and_then(|g| g.identity)

@@ -99,7 +99,7 @@ pub(super) fn nodes_text(nodes: &[NodeAnswer]) -> String {
         let name = if node.name.contains('.') { toml_text(&node.name) } else { node.name.clone() };
         out += &format!("\n[nodes.{name}]\n");
         match &node.way {
-            Way::Local => out += "local   = true                       # this machine\n",
+            Way::Local => out += "local   = true                       # this machine: not for a copy on another one\n",
             Way::Via(argv) => out += &format!("via     = {}\n", toml_list(argv)),
             Way::Ssh { user, host, port } => {
                 out += &with_comment(&format!("address = {}", toml_text(host)), "its own, never one that moves");

@@ -111,16 +111,19 @@ impl<'a> SiteStatus<'a> {
         state_dir: Option<&Path>,
         fleet: &mut Fleet<LoginPrompter>,
         reading: Reading,
-    ) -> SiteStatus<'a> {
+    ) -> Result<SiteStatus<'a>, Fatal> {
         let inspect = |client: &mut dyn NodeClient| reading.inspect(plan, client, true, BTreeMap::new());
         let (situation, inspection) = survey((files, plan, system), state_dir, fleet, inspect);
+        let mut members = reachable_nodes(plan, &inspection);
+        members.retain(|node| plan.proof.iter().any(|proof| proof.node == *node));
+        hawiz_control::roles::refuse_duplicate_nodes(&members, fleet)?;
         let mut last_proof = state_dir.and_then(|dir| LastProof::load(dir, files));
         let proven = last_proof.as_mut().filter(|proof| reachable_nodes(plan, &inspection).contains(&proof.node));
         if let Some((proof, dir)) = proven.zip(state_dir) {
             proof.compare_version(dir, files, fleet);
         }
         let last_check = state_dir.and_then(|dir| LastCheck::load(dir, plan));
-        SiteStatus { site: None, plan, inspection, situation, diagnosis: Vec::new(), last_check, last_proof }
+        Ok(SiteStatus { site: None, plan, inspection, situation, diagnosis: Vec::new(), last_check, last_proof })
     }
 
     fn is_proven(&self) -> bool {
@@ -145,7 +148,7 @@ pub(super) fn overview(common: &GlobalArgs, logins: &dyn Fn() -> LoginPrompter) 
     let reading = Reading::new(common, None, true)?;
     let mut fleet = connect_fleet(plan, &loaded.site_folder, &state_dir, logins()).answers_within(reading.limit);
     let mut status =
-        SiteStatus::of((plan, &System::of(plan)), files, Some(&state_dir), &mut fleet, reading.without_progress());
+        SiteStatus::of((plan, &System::of(plan)), files, Some(&state_dir), &mut fleet, reading.without_progress())?;
     status.diagnosis = status.situation.diagnose(files, &mut nodes(&mut fleet));
     let translated = language::translate_for_display(common, plan)?;
     let text = status
@@ -169,7 +172,7 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
     let reading = Reading::new(common, args.wait.timeout, false)?;
     let mut fleet = read_only_fleet(common, &loaded)?.answers_within(reading.limit);
     std::env::set_current_dir("/").ok();
-    let mut status = SiteStatus::of((plan, system), &mut files, state_dir, &mut fleet, reading);
+    let mut status = SiteStatus::of((plan, system), &mut files, state_dir, &mut fleet, reading)?;
     status.site = site;
     let style = Style::stdout(color_mode(common), verbosity(common));
     let text = if common.output == Some(OutputArg::Json) {

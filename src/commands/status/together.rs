@@ -101,7 +101,7 @@ pub(super) fn status(
     std::env::set_current_dir("/").ok();
     for ((system, files), loaded) in application.systems.iter().zip(&mut files).zip(&loaded) {
         let (plan, mut fleet) = (&loaded.plan, read_only_fleet(system.turn(), loaded)?.answers_within(reading.limit));
-        let mut status = SiteStatus::of((plan, &System::of(plan)), files, state_dir, &mut fleet, reading);
+        let mut status = SiteStatus::of((plan, &System::of(plan)), files, state_dir, &mut fleet, reading)?;
         status.site.clone_from(&site);
         if common.output == Some(OutputArg::Json) {
             let observations = observations(&status.inspection, &mut fleet, plan);
@@ -168,7 +168,7 @@ pub(super) fn overview(application: &Application, logins: &dyn Fn() -> LoginProm
         system.turn();
         let mut fleet = connect_fleet(plan, site_folder, &state_dir, logins()).answers_within(reading.limit);
         let mut status =
-            SiteStatus::of((plan, &System::of(plan)), files, Some(&state_dir), &mut fleet, reading.without_progress());
+            SiteStatus::of((plan, &System::of(plan)), files, Some(&state_dir), &mut fleet, reading.without_progress())?;
         status.diagnosis = status.situation.diagnose(files, &mut nodes(&mut fleet));
         all.push(status);
     }

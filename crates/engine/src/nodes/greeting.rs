@@ -20,8 +20,8 @@ const FAILURE_MAX_AGE: Duration = Duration::from_secs(2);
 /// The message for two names with one identity.
 pub fn same_machine_error(one: &str, other: &str) -> String {
     format!(
-        "{one} and {other} are one machine (same identity): two names, a floating address, a shared `state` directory or a clone. \
-         Each node of the site file, also a router, must be a machine of its own"
+        "{one} and {other} are one machine (same identity): two names, `local` in a copied site file, a floating address, a shared \
+         `state` directory or a clone. Each node of the site file, also a router, must be a machine of its own"
     )
 }
 
