@@ -2,4 +2,5 @@
 
 pub(crate) mod outage;
 pub(crate) mod restart_loop;
+pub(crate) mod service;
 pub(crate) mod target_writes;

@@ -7,7 +7,7 @@
 
 use crate::prover::power::Power;
 use crate::run::reply::LookRequest;
-use crate::{Context, EngineResult, verify};
+use crate::{Context, EngineResult};
 use hawiz_core::plan::{DOWN, Look, LookAnswer, LookPurpose, Procedure, Proof, Step, StepKind};
 use hawiz_core::records::event::{Event, PeerStatus};
 use hawiz_core::records::run_state::check_name;
@@ -120,7 +120,7 @@ pub(crate) fn service_state(cx: &mut Context) -> ServiceState {
 fn serves_all_the_same(cx: &mut Context, node: &str) -> bool {
     let plan = cx.run.plan;
     let is_activated = plan.procedure == Procedure::Activate && plan.target.as_deref() == Some(node);
-    is_activated && !cx.run.state.undoing && verify::may_target_serve(cx).unwrap_or(false)
+    is_activated && !cx.run.state.undoing && super::service::may_target_serve(cx).unwrap_or(false)
 }
 
 /// Whether a node was fenced or attested, and nothing says that it is back.

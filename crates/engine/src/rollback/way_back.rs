@@ -5,9 +5,9 @@
 //! Invariant: the return is an ordinary rollback, so the target is proven inactive before the source starts.
 
 use crate::command::remaining;
-use crate::observe::target_writes;
+use crate::observe::{service, target_writes};
 use crate::undo::unfinished;
-use crate::{Context, EngineResult, Halt, rollback, verify};
+use crate::{Context, EngineResult, Halt, rollback};
 use hawiz_core::records::event::Event;
 
 /// Rolls a failover back that has ended in this way, if it has a time limit. Returns how the run ends.
@@ -73,7 +73,7 @@ pub(crate) fn obstacle(cx: &mut Context) -> EngineResult<Option<String>> {
     cx.nodes.observe_service(cx.run)?;
     // The probes may be kept from a service that clients reach.
     if !cx.run.position.has_target_answered && cx.run.history().may_target_have_served() {
-        cx.run.position.has_target_answered = verify::may_target_serve(cx)?;
+        cx.run.position.has_target_answered = service::may_target_serve(cx)?;
     }
     unfinished::finish_open_steps(cx)?;
     target_writes::look_for(cx)?;
