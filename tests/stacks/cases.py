@@ -29,7 +29,7 @@ def the_drill_shows_whether_the_application_reaches_its_database(hosts: Stack) -
 
 def one_system_that_is_not_ready_keeps_all_where_they_are(hosts: Stack) -> None:
     source = hosts.active()
-    unit = {"postgres": "postgresql@*-main", "mariadb": "mariadb"}[hosts.application.world]
+    unit = {"postgres": "postgresql@*-main.service", "mariadb": "mariadb"}[hosts.application.world]
     hosts.on(other(source), f"systemctl stop '{unit}'")
     started = f"systemctl show -p InvocationID {hosts.application.unit}"
     before = hosts.on(source, started)
