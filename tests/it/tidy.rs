@@ -223,9 +223,9 @@ const READS_TEXT: &[(&str, usize)] = &[
     ("crates/core/src/records/run_state.rs", 1),
     ("crates/core/src/records/system_record.rs", 3),
     ("crates/engine/src/inspect/effects.rs", 1),
+    ("crates/engine/src/observe/service.rs", 1),
     ("crates/engine/src/run/commands.rs", 1),
     ("crates/engine/src/run/unit_names.rs", 2),
-    ("crates/engine/src/verify.rs", 1),
     ("crates/engine/src/walk/drill.rs", 2),
 ];
 
