@@ -137,6 +137,7 @@ pub(crate) fn files(common: &GlobalArgs, inputs: &InputArgs) -> Result<LoadedFil
     let mut sets: Vec<_> = flags.into_iter().chain(in_answers).collect();
     let (Some(site), Some(playbook)) = (site, playbook) else { return Err(problems.into()) };
     sets.extend(former_defaults(&playbook, &site, &answers));
+    this_machine::refuse_copied_site(&site)?;
     let this_machine = this_machine::find_this_machine(&site);
     let files = FileIndexes { playbook: playbook_index, site: site_index };
     let (off, inputs) = (Vec::new(), inputs.clone());
@@ -343,6 +344,7 @@ pub(crate) fn site_nodes(common: &GlobalArgs) -> Result<SiteNodes, Fatal> {
     let mut problems = Problems::default();
     let (site, _) = site(common, &mut problems, &mut Vec::new())?;
     let Some(site) = site.filter(|_| problems.is_empty()) else { return Err(problems.into()) };
+    this_machine::refuse_copied_site(&site)?;
     let this_machine = this_machine::find_this_machine(&site);
     let to_node = |(name, node): &(Located<String>, site::Node)| {
         planner::inputs::site_node(&site, &name.value, node, this_machine.as_deref())

@@ -2,6 +2,7 @@
 //!
 //! Invariant: every refusal is checked by its whole text, and that it changed nothing is looked up in the world.
 
+mod copied_site;
 mod custom_fencing;
 mod devices;
 mod preflight;
