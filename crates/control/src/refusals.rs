@@ -1,13 +1,12 @@
 //! Reports what would refuse a plan now, from an inspection of its nodes. Changes nothing.
 
+use crate::roles::refuse_duplicate_nodes;
 use crate::{Nodes, reachable_nodes};
 use hawiz_core::plan::{Location, Plan, Procedure, Reach, Step};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::{active_node, neighbours};
 use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_engine::inspect::{Inspection, needed_nodes, service_answer};
-use hawiz_engine::same_machine_error;
-use std::collections::BTreeMap;
 
 /// The reasons why a run of this plan would refuse now.
 pub fn refusals(plan: &Plan, inspection: &Inspection) -> Vec<String> {
@@ -43,13 +42,9 @@ pub fn node_refusals(plan: &Plan, inspection: &Inspection, nodes: &mut Nodes) ->
     let needed = needed_nodes(plan);
     let silent = inspection.unreachable.iter().filter(|(node, _)| needed.contains(node.as_str()));
     let mut refusals: Vec<String> = silent.map(|(node, why)| format!("{node} cannot be reached: {why}")).collect();
-    let mut identities = BTreeMap::new();
     let is_used = |node: &String| needed.contains(node.as_str()) || is_locked(plan, node);
-    for node in reachable_nodes(plan, inspection).into_iter().filter(is_used) {
-        let identity = nodes.client.greet(&node).ok().and_then(|greeting| greeting.identity);
-        let other = identity.and_then(|identity| identities.insert(identity, node.clone()));
-        refusals.extend(other.map(|other| same_machine_error(&other, &node)));
-    }
+    let used = Vec::from_iter(reachable_nodes(plan, inspection).into_iter().filter(is_used));
+    refusals.extend(refuse_duplicate_nodes(&used, nodes.client).err().map(|error| error.message));
     refusals
 }
 

@@ -11,7 +11,6 @@ use hawiz_core::records::redundancy;
 use hawiz_core::suggestion::Hint;
 use hawiz_engine::inspect::Inspection;
 use hawiz_playbook::planner::{FailoverRequest, known_source, known_target};
-use std::collections::BTreeMap;
 
 fn refused(refusal: FailoverRefusal) -> Fatal {
     Fatal::new(Exit::NotReady, refusal.why).hint(refusal.hint)
@@ -110,13 +109,7 @@ fn runs_on(step: &Step, node: &str) -> bool {
 
 /// Refuses two names of one machine: they would look like two active nodes.
 pub fn refuse_duplicate_nodes(nodes: &[String], fleet: &mut dyn NodeClient) -> Result<(), Fatal> {
-    let mut identities: BTreeMap<String, String> = BTreeMap::new();
-    for (node, greeting) in nodes.iter().zip(fleet.greet_all(nodes)) {
-        if let Some(id) = greeting.ok().and_then(|g| g.identity)
-            && let Some(other) = identities.insert(id, node.clone())
-        {
-            return Err(Fatal::new(Exit::NotReady, hawiz_engine::same_machine_error(&other, node)));
-        }
-    }
-    Ok(())
+    let identities = fleet.greet_all(nodes).into_iter().map(|greeting| greeting.ok()?.identity);
+    let error = hawiz_engine::same_machine_error(nodes.iter().zip(identities));
+    error.map_or(Ok(()), |error| Err(Fatal::new(Exit::NotReady, error)))
 }

@@ -17,12 +17,15 @@ use std::time::Duration;
 /// The time in which a node that has just failed to answer is not tried again.
 const FAILURE_MAX_AGE: Duration = Duration::from_secs(2);
 
-/// The message for two names with one identity.
-pub fn same_machine_error(one: &str, other: &str) -> String {
-    format!(
+/// Says which two nodes are one machine, if any are. `identities`: pairs of a node and its identity.
+pub fn same_machine_error<'a>(identities: impl IntoIterator<Item = (&'a String, Option<String>)>) -> Option<String> {
+    let mut names: BTreeMap<String, &String> = BTreeMap::new();
+    let (one, other) =
+        identities.into_iter().find_map(|(node, identity)| Some((names.insert(identity?, node)?, node)))?;
+    Some(format!(
         "{one} and {other} are one machine (same identity): two names, `local` in a copied site file, a floating address, a shared \
          `state` directory or a clone. Each node of the site file, also a router, must be a machine of its own"
-    )
+    ))
 }
 
 impl Nodes<'_> {
@@ -195,16 +198,9 @@ impl Nodes<'_> {
     }
 
     pub(super) fn refuse_duplicate_nodes(&self) -> EngineResult {
-        let mut by_id: BTreeMap<&str, &str> = BTreeMap::new();
-        for (node, g) in &self.greeted {
-            if let Some(id) = &g.identity
-                && node != "here"
-                && let Some(other) = by_id.insert(id, node)
-            {
-                return Err(Halt::NotReady(same_machine_error(other, node)));
-            }
-        }
-        Ok(())
+        let nodes = self.greeted.iter().filter(|(node, _)| *node != "here");
+        let error = same_machine_error(nodes.map(|(node, greeting)| (node, greeting.identity.clone())));
+        error.map_or(Ok(()), |error| Err(Halt::NotReady(error)))
     }
 
     /// The newest record of this system on the nodes that were greeted.
