@@ -152,6 +152,8 @@ fn an_outage_ends_with_the_rollback_and_lasts_only_if_no_node_is_active() {
     assert_eq!(times(true, "details:  hawiz show r"), (Some(4_000), false, Some(true)));
     let down = format!("{}. To restore service:  hawiz resume", hawiz_core::plan::DOWN);
     assert_eq!(times(false, &down), (Some(8_000), true, Some(false)));
+    let text = stopped(&plan, false, &down).render(ReportFormat::Markdown);
+    assert!(text.contains(", not back at the last record"), "{text}");
     // The step failed, and `a` is still active.
     assert_eq!(times(false, "continue:  hawiz resume r"), (None, false, None));
 }

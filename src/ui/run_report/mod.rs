@@ -273,7 +273,8 @@ impl RunReport {
         let mut rows = Vec::new();
         if let Some(down) = times.down_ms {
             let at_least = if times.at_least { "at least " } else { "" };
-            let still = if times.still_down { ", still down" } else { "" };
+            // Another run, also one of another control host, may have brought the service back.
+            let still = if times.still_down { ", not back at the last record" } else { "" };
             let how = if times.measured { "measured" } else { "estimate" };
             rows.push(("Without service", format!("{at_least}{}{still} ({how})", span(down))));
         }
