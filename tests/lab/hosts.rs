@@ -262,11 +262,7 @@ impl Drop for Lab {
             files.any(|file| file.contains(&run))
         };
         // The mount namespace of another test may hold a copy of its mount for a while.
-        let until = Instant::now() + PATIENCE;
-        while has_disk() {
-            assert!(Instant::now() < until, "a disk is left");
-            std::thread::sleep(Duration::from_millis(200));
-        }
+        testkit::wait_until("no disk is left", || !has_disk());
         let mounts = std::fs::read_to_string("/proc/self/mounts").expect("there is /proc");
         assert!(!mounts.contains(&run), "{mounts}");
         assert!(!self.run.exists());
