@@ -81,6 +81,9 @@ impl<'a> TextWriter<'a> {
             self.steps(&proof.steps, std::slice::from_ref(&proof.node), true);
         }
         let plan = self.plan;
+        for address in plan.ipv4_addresses().into_iter().filter(|_| plan.closing.is_some()) {
+            self.prose(2, &format!("If two nodes had {address}, the one that keeps it announces it."));
+        }
         if let Some(checks) = plan.service_of(plan.target.as_deref()).filter(|_| plan.procedure.activates()) {
             self.line("");
             self.beside("At the end: does the service answer?", "as a client", Emphasis::Strong);

@@ -9,10 +9,11 @@
 //! removal of a primary address can remove its secondary addresses. Checks send at most three ARP or ND requests.
 
 use super::params::{CheckedParams, ParamShape};
-use super::{Param, ParamResolver, Recipe, RecipeUndo};
+use super::{Library, Param, ParamResolver, Recipe, RecipeUndo};
 use crate::shell::{Value, Word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::net::Ipv4Addr;
 
 /// An address of a node, on any interface or on one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -251,4 +252,18 @@ pub(super) fn known_address(address: &Param, fill: &dyn ParamResolver) -> Option
 pub fn sign_of_life(address: &Word) -> Value {
     let address = String::from_utf8_lossy(&address.quoted()).into_owned();
     Value::from(format!("ping -c 1 -W 1 {address} >/dev/null 2>&1 && echo {address} answers ping"))
+}
+
+/// Announces an address that the node has. Fails with the reason if it could not.
+pub fn announcement(address: Ipv4Addr) -> Value {
+    let library = Library::read();
+    let functions = Library::definitions(&library.called(&["address_list", "_arping_announces"]));
+    Value::from(format!(
+        "{functions}PATH=$PATH:/usr/sbin:/sbin\n\
+         address_list {address} | {{\n\
+         read -r _ dev _ || {{ echo 'it has given it up since' >&2; exit 1; }}\n\
+         said=$(_arping_announces 2 {address} \"$dev\" 2>&1)\n\
+         case $said in *'note: not announced'*) echo \"${{said##*note: }}\" >&2; exit 1 ;; esac\n\
+         }}"
+    ))
 }

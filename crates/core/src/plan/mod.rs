@@ -210,6 +210,11 @@ pub struct Proof {
 }
 
 impl Plan {
+    /// Those of the moving addresses that ARP finds.
+    pub fn ipv4_addresses(&self) -> std::collections::BTreeSet<std::net::Ipv4Addr> {
+        self.addresses.iter().filter_map(|address| address.to_display().parse().ok()).collect()
+    }
+
     /// The digest that a new answers file gets.
     pub fn answers_digest(&self) -> &str {
         if self.decisions.is_empty() { &self.digest } else { &self.decisions }

@@ -70,6 +70,7 @@ pub(crate) fn prove_target_state(cx: &mut Context) -> EngineResult {
         let went_through = if standby.is_some() { "`rejoin`" } else { "its deactivation" };
         return Err(Halt::Failed(format!("{node} went through {went_through}, but is not inactive: {why}")));
     }
+    super::announcement::announce_kept_addresses(cx)?;
     let Some(standby) = standby else { return Ok(()) };
     match cx.prover.run_proof(cx.run, cx.nodes, standby)? {
         PeerStatus::Active(why) | PeerStatus::CannotTell(why) => {

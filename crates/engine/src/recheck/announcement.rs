@@ -1,0 +1,43 @@
+//! The end of a split brain: the node that keeps the address announces it.
+//!
+//! Neighbours may have learnt the address from the node that has just given it up. A router keeps that for hours.
+//!
+//! Invariant: only an address that exactly one other node has is announced. A failure is reported, and fails no run.
+
+use crate::run::reply::evidence;
+use crate::{Context, EngineResult};
+use hawiz_core::catalog::{Subject, network};
+use hawiz_core::node_client::PreparedCommand;
+use hawiz_core::plan::{Change, Step, StepKind};
+use hawiz_core::records::event::{Event, Outcome};
+use std::time::Duration;
+
+const MAX_WAIT: Duration = Duration::from_secs(15);
+
+/// Call it when the target is proven inactive.
+pub(super) fn announce_kept_addresses(cx: &mut Context) -> EngineResult {
+    let plan = cx.run.plan;
+    let has_removed_address = |step: &Step| {
+        let is_removal = |change: &Change| change.kind.releases_resource() && change.kind.concerns(&[Subject::Address]);
+        matches!(&step.what, StepKind::Change(change) if is_removal(change))
+            && cx.run.state.outcome(&step.instance) == Some(&Outcome::Done)
+    };
+    if !plan.steps().any(has_removed_address) {
+        return Ok(());
+    }
+    for address in plan.ipv4_addresses() {
+        let has_it = |node: &&String| {
+            cx.nodes.greeted.get(*node).is_some_and(|greeting| greeting.addresses.contains(&address.to_string()))
+        };
+        let [node] = Vec::from_iter(plan.proof.iter().map(|proof| &proof.node).filter(has_it))[..] else { continue };
+        let sent = PreparedCommand { script: network::announcement(address).0, ..PreparedCommand::default() };
+        let failed = |why: String| format!("{node} has {address}, but could not announce it: {why}");
+        let text = match cx.nodes.client.look(node, &sent, MAX_WAIT) {
+            Ok(reply) if reply.code == Some(0) => format!("{node} has {address}, and has announced it"),
+            Ok(reply) => failed(evidence(&reply)),
+            Err(unreachable) => failed(unreachable.why()),
+        };
+        cx.run.record(Event::Noted { text })?;
+    }
+    Ok(())
+}
