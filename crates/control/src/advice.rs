@@ -70,7 +70,7 @@ impl Situation {
         if matches!(state, SystemState::Unknown | SystemState::PeerUnknown) || !self.unknown().is_empty() {
             all.push(advice("See why", Command::Nodes));
         }
-        if !work.debts.is_empty() {
+        if work.debts.iter().any(|debt| self.rejoins_before(debt).is_none()) {
             let purpose =
                 if self.nodes.iter().any(|node| node.is_silent) { "When the node is back" } else { "Finish it" };
             all.push(advice(purpose, Command::Settle));
@@ -80,6 +80,9 @@ impl Situation {
             |node: &str| work.debts.iter().any(|debt| debt.node == node && debt.owes == DebtKind::Deactivation);
         let is_settled = |advice: &Advice| matches!(&advice.command, Command::Run { procedure, node } if procedure == "rejoin" && is_owed(node));
         all.extend(self.advice_for_standbys().into_iter().filter(|advice| !is_settled(advice)));
+        if let Some(node) = self.unrecorded_active_node().filter(|_| all.is_empty()) {
+            all.push(self.activate(format!("Record that {node} is active"), node));
+        }
         // That run cannot be continued if another one has changed the nodes since.
         if let [node] = self.holders()[..]
             && work.is_moving_elsewhere
@@ -90,6 +93,13 @@ impl Situation {
             all.push(self.activate(format!("{verb} {node}"), node));
         }
         all
+    }
+
+    /// A node that was kept after a split brain, or started by hand. Its boot guard would keep the service down.
+    pub(crate) fn unrecorded_active_node(&self) -> Option<&str> {
+        let has_history = self.record.as_ref().is_some_and(|record| !record.since.is_empty());
+        let is_due = has_history && !self.work.is_unfinished() && self.has_procedure("activate");
+        self.active_node().filter(|node| is_due && self.last_active() != Some(node))
     }
 
     fn end_split_brain(&self) -> Vec<Advice> {
@@ -366,6 +376,10 @@ pub(crate) mod tests {
         for (text, state, exit, commands) in [
             ("A-", Ok, 0, ""),
             ("AS new", Ok, 0, ""),
+            ("-A", Ok, 0, "activate --on b"),
+            ("NA", StandbyMissing, 4, "run rejoin --on a"),
+            ("NA debt", PendingCleanUp, 4, "run rejoin --on a"),
+            ("SA debt", PendingCleanUp, 4, "settle"),
             ("A- debt", PendingCleanUp, 4, "settle"),
             ("A- run", UnfinishedRun, 4, "resume R; rollback R"),
             ("A- working", RunInProgress, 4, "show --follow R"),

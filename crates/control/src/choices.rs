@@ -75,7 +75,8 @@ impl Circumstances {
 impl Situation {
     /// Whether the wizard has nothing to recommend.
     pub fn is_healthy(&self) -> bool {
-        self.state().0 == SystemState::Ok && !self.work.is_unfinished() && !self.needs_setup()
+        let is_due = self.work.is_unfinished() || self.needs_setup() || self.unrecorded_active_node().is_some();
+        self.state().0 == SystemState::Ok && !is_due
     }
 
     fn needs_setup(&self) -> bool {

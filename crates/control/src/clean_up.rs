@@ -3,6 +3,7 @@
 //! Invariant: a node is changed only by an ordinary run, with its gate and its journal.
 //! Invariant: a step that was left out is closed only with a reason from the operator.
 
+use crate::advice::Advice;
 use crate::situation::{Role, WaysOn};
 use crate::{Nodes, Situation};
 use hawiz_core::node_client::{LockResult, NodeClient, closed};
@@ -56,10 +57,23 @@ impl Situation {
                  to deactivate it all the same:  {}",
                 SuggestedCommand::Deactivate(name.clone())
             )),
+            // The operator has kept it at the end of a split brain. An activation checks it, and records that.
+            _ if self.holders() == [name] => match self.rejoins_before(debt) {
+                Some(first) => CleanUp::Obstacle(format!("{name} is the only active node. First:  {}", first.command)),
+                None => CleanUp::Run(Procedure::Activate),
+            },
             // That makes the node useful again.
             _ if self.is_replicated => CleanUp::Run(Procedure::Rejoin),
             _ => CleanUp::Run(Procedure::Deactivate),
         }
+    }
+
+    /// What must come before the clean-up of the only active node. Its activation would find newer data on the node that
+    /// was given up, until that one is a standby.
+    pub(crate) fn rejoins_before(&self, debt: &Debt) -> Option<Advice> {
+        let is_kept = debt.owes == DebtKind::Deactivation && self.holders() == [&debt.node];
+        let mut advice = self.advice_for_standbys().into_iter().filter(|_| is_kept);
+        advice.find(|advice| matches!(advice.command, SuggestedCommand::Run { .. }))
     }
 }
 

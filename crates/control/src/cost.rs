@@ -39,6 +39,7 @@ impl Situation {
             Command::Settle => {
                 let mut nodes = self.work.debts.iter().filter(|debt| debt.owes == DebtKind::Deactivation);
                 match nodes.next().map(|debt| &debt.node) {
+                    Some(node) if self.holders() == [node] => says(format!("keep {node}"), "No outage.".into()),
                     Some(node) if self.is_replicated => says(format!("make {node} a standby"), self.follows(node)),
                     Some(node) => says(format!("deactivate {node}"), format!("Changes only {node}.")),
                     None => {

@@ -391,6 +391,7 @@ impl Site {
             let undo = || self.run_named(&debt.run).and_then(|run| clean_up::undo_plan(&run.plan, &run.state(), debt));
             match self.situation().clean_up(debt) {
                 CleanUp::Run(Procedure::Rejoin) => drop(self.order(&Order::Rejoin(debt.node.clone()), manner)),
+                CleanUp::Run(Procedure::Activate) => drop(self.order(&Order::Activate(debt.node.clone()), manner)),
                 CleanUp::Run(_) => drop(self.order(&Order::Deactivate(debt.node.clone()), manner)),
                 CleanUp::Obstacle(_) => {}
                 CleanUp::Close(reason) => to_close.push((debt.clone(), reason.to_string())),
