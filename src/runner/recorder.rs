@@ -7,8 +7,9 @@ use crate::console;
 use crate::ui::plan::remaining_text;
 use crate::ui::{Observations, Style, View, Views};
 use hawiz_core::plan::Plan;
+use hawiz_core::problem::Exit;
 use hawiz_core::records::event::{Event, Record, Verdict};
-use hawiz_core::records::service_time::{ServiceClock, is_outage_confirmed};
+use hawiz_core::records::service_time::{ServiceClock, ServiceTime, is_outage_confirmed};
 use hawiz_engine::EventSink;
 use hawiz_journal::journal::Journal;
 use hawiz_playbook::translate::EventTranslator;
@@ -115,9 +116,11 @@ pub(crate) struct Recorder {
 impl Recorder {
     /// The last event gets the times of a failover.
     fn complete(&self, mut event: Event) -> Event {
-        if let Event::RunFinished { next, verdict, service, .. } = &mut event {
+        if let Event::RunFinished { next, verdict, exit, service, .. } = &mut event {
             let times = self.service.as_ref().and_then(|clock| clock.at_end(*verdict, chrono::Utc::now()));
-            *service = times.filter(|times| !times.still_down || times.measured || is_outage_confirmed(next));
+            // The control host that has taken the run over may have brought the service back.
+            let is_current = |times: &ServiceTime| times.measured && *exit != Exit::Locked.code();
+            *service = times.filter(|times| !times.still_down || is_current(times) || is_outage_confirmed(next));
         }
         event
     }

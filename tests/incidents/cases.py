@@ -3,6 +3,7 @@
 usage: python3 -m tests.incidents.cases service|postgres|xcat
 """
 
+import subprocess
 import sys
 
 from tests.drills.systems import PSQL
@@ -87,6 +88,17 @@ def a_colleague_continues_a_run(hosts: Site) -> None:
     hosts.is_healthy()
 
 
+def a_colleague_wakes_up_after_the_run_is_finished(hosts: Site) -> None:
+    screen = start(hosts.colleague, "failover", "--ask-each-stage")
+    follow(screen, lambda _: f" {VIP}/" not in hosts.on(hosts.active, "ip -o addr"))
+    wizard(hosts, says=("$ hawiz unlock", "$ hawiz resume"))
+    hosts.has_moved()
+    screen.type("y\r")
+    end = follow(screen).rsplit("exit 5", 1)[1]
+    assert "has been down" not in end and f"{hosts.active} not changed from here" in end
+    hosts.is_healthy()
+
+
 def a_lock_is_stale(hosts: Site) -> None:
     screen = start(hosts.colleague, "failover")
     follow(screen, lambda question: "Continue?" in question)
@@ -100,6 +112,27 @@ def both_nodes_are_active(hosts: Site) -> None:
     until(lambda: hosts.status()["state"] == "split-brain", "both are active")
     facts = [f"{node}: {text}" for node in hosts.kind.nodes for text in hosts.kind.writes]
     wizard(hosts, says=("SPLIT BRAIN", *facts, "Needs a person: decide", f"$ hawiz deactivate --on {hosts.standby}"))
+    hosts.is_healthy()
+
+
+def the_former_node_is_kept_after_a_wrong_attestation(hosts: Site) -> None:
+    kept, other = hosts.active, hosts.standby
+    hosts.cable(kept, "down")
+    with hosts.without_fence_devices():
+        hosts.hawiz("failover", "--from", kept, "--unplanned", "--attest", kept, "--yes")
+    until(hosts.serves, "the client gets an answer")
+    hosts.cable(kept, "up")
+    until(lambda: hosts.status()["state"] == "split-brain", "both are active")
+    # Like a router, the client does not ask again for a long time.
+    mac = {node: hosts.on(node, "ip -br link show eth0").split()[2] for node in (kept, other)}
+    subprocess.run(["ip", "neigh", "replace", VIP, "dev", "br0", "lladdr", mac[other], "nud", "stale"], check=True)
+    hosts.hawiz("deactivate", "--on", other, "--yes", says=f"{kept} has {VIP}, and has announced it")
+    assert mac[kept] in subprocess.run(["ip", "neigh", "show", VIP], capture_output=True, text=True, check=True).stdout
+    hosts.hawiz("settle", "--yes", code=4, says=f"run rejoin --on {other}")
+    text = wizard(hosts, says=(f"$ hawiz run rejoin --on {other}", "$ hawiz settle", f"{kept} is active since"))
+    assert "Not ready" not in text and "announced" not in text
+    hosts.is_healthy()
+    hosts.reboot(kept)
     hosts.is_healthy()
 
 
@@ -154,7 +187,12 @@ def enter_alone_changes_nothing(hosts: Site) -> None:
 
 
 OWN_CASES = {
-    "service": [the_server_is_stopped_by_a_signal, the_service_does_not_start_again],
+    "service": [
+        the_server_is_stopped_by_a_signal,
+        the_service_does_not_start_again,
+        a_colleague_wakes_up_after_the_run_is_finished,
+        the_former_node_is_kept_after_a_wrong_attestation,
+    ],
     "postgres": [the_server_is_stopped_by_a_signal, the_service_does_not_start_again, the_standby_may_no_longer_replicate],
 }
 

@@ -97,6 +97,7 @@ pub(crate) fn finish_run(cx: &mut Context, halt: Option<Halt>) -> RunResult {
         earlier_verdict.filter(|_| already_finished).unwrap_or(verdict),
         unverified.is_empty() && doubt.is_none(),
         &service,
+        is_foreign && changed,
     );
     let next = advice.into_iter().chain(advice::next_steps(cx, verdict, exit, &service)).collect();
     let (code, why_) = (exit.code(), why.clone());
@@ -139,8 +140,14 @@ fn source_not_restored(cx: &Context, service: &ServiceState) -> Option<Halt> {
     Some(Halt::Failed(format!("everything was undone, but {source} {state}")))
 }
 
-/// Describes the state of each node.
-fn node_summaries(cx: &Context, verdict: Verdict, verified: bool, service: &ServiceState) -> Vec<(String, String)> {
+/// Describes the state of each node. `is_foreign`: another run or control host has worked on the nodes since.
+fn node_summaries(
+    cx: &Context,
+    verdict: Verdict,
+    verified: bool,
+    service: &ServiceState,
+    is_foreign: bool,
+) -> Vec<(String, String)> {
     let plan = cx.run.plan;
     let active = || if verified { "active; every step is done and verified" } else { "active" }.to_string();
     let mut out = Vec::new();
@@ -185,6 +192,7 @@ fn node_summaries(cx: &Context, verdict: Verdict, verified: bool, service: &Serv
             _ if steps.iter().any(|s| s.is_still_changed()) => changes_on_node(cx, &n.name),
             _ if steps.iter().any(|s| s.undone.is_some()) => remaining::describe_rollback(cx, &n.name),
             _ if cx.run.position.active_before.as_ref() == Some(&n.name) => "active; not changed".to_string(),
+            _ if is_target && is_foreign => "not changed from here".to_string(),
             _ if is_target => "not changed".to_string(),
             _ => match cx.prover.describe_proof(cx.run, &n.name) {
                 Some(words) => words,
