@@ -6,7 +6,7 @@
 //! [`hawiz_control::clean_up`] decides what is done about each.
 
 use crate::cli::{AnswerArgs, GlobalArgs, InputArgs, RunArgs};
-use crate::console::{CommandResult, color_mode, ends_with, is_interactive, print, print_wrapped};
+use crate::console::{CommandResult, color_mode, ends_with, is_interactive, print, print_wrapped, warn};
 use crate::load::application::{Application, System};
 use crate::load::{self, LoadedPlan};
 use crate::prompt::terminal::Terminal;
@@ -71,7 +71,9 @@ pub(super) fn run(
     let is_named_later =
         |debt: &&Debt| is_interactive() && debt.owes == DebtKind::Deactivation && reachable.contains(&debt.node);
     for debt in debts.iter().filter(|debt| !is_named_later(debt)) {
-        print_wrapped(&format!("pending clean-up: {}", debt.describe()));
+        let text = format!("pending clean-up: {}", debt.describe());
+        // Without a terminal, stdout may become the answers file of a run.
+        if is_interactive() { print_wrapped(&text) } else { warn(&text) }
     }
     debts.sort_by_key(|debt| debt.owes != DebtKind::Deactivation);
     let (mut worst, mut to_close) = (Exit::Ok, Vec::new());

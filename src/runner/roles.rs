@@ -12,7 +12,7 @@ use crate::runner::login_prompts::{LoginPrompter, answers_from_environment, term
 use crate::runner::readiness::{self};
 use crate::runner::reading::Reading;
 use crate::ui::term::TermView;
-use crate::ui::{self, OutputFormat, StdoutKind, Style, View, Views};
+use crate::ui::{OutputFormat, Style, View, Views};
 use hawiz_control::roles;
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::{Plan, Procedure};
@@ -75,14 +75,11 @@ impl Contact {
     }
 }
 
-/// A screen for a command that has no run yet. The first line of JSON output belongs to the run.
+/// A screen for a command that has no run yet. Stdout belongs to the run, or to the answers file that it lacks.
 fn open_screen(common: &GlobalArgs) -> Rc<RefCell<Views>> {
     let style = Style::stderr(color_mode(common), verbosity(common));
-    let views = match output_format(common) {
-        OutputFormat::Json => Views(vec![Box::new(TermView::stderr(Style { live: false, ..style }))]),
-        format => ui::open_views(format, style, StdoutKind::current()),
-    };
-    Rc::new(RefCell::new(views))
+    let live = style.live && output_format(common) == OutputFormat::Term;
+    Rc::new(RefCell::new(Views(vec![Box::new(TermView::stderr(Style { live, ..style }))])))
 }
 
 /// A plan, and the connections that were opened to make it.
