@@ -134,6 +134,38 @@ fn a_source_that_cannot_be_reached_is_left_to_an_unplanned_failover() {
 }
 
 #[test]
+fn stdout_has_only_the_answers_file_of_an_unattended_run() {
+    let is_only_answers = |ended: CommandOutput| {
+        let file = ended.out.parse::<toml::Table>();
+        assert!(file.is_ok_and(|file| file.contains_key("gates")), "{}", ended.out);
+    };
+    let cluster = pair(DEVICE);
+    let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("it is there");
+    cluster.write_file("hawiz.toml", &site.replace(r#""NODE=a", "sh""#, r#""NODE=a", "sh", "-c", "sleep 2; exec sh""#));
+    is_only_answers(cluster.hawiz(&["failover"]).exits_with(4).prints("no answer yet from a"));
+    unplug(&cluster, DEVICE);
+    answers(&cluster);
+    cluster.hawiz(&["failover", "--from", "a", "--unplanned", "--yes", "--answers", "answers.toml"]).exits_with(0);
+    std::fs::remove_file(cluster.dir.join("off-1")).expect("a was fenced");
+    cluster.site(DEVICE);
+    cluster.write_file("w/a/active", "");
+    is_only_answers(cluster.hawiz(&["settle"]).exits_with(4).prints("pending clean-up: a was not deactivated"));
+}
+
+#[test]
+fn a_secret_that_is_left_over_refuses_no_failover() {
+    let cluster = pair("[secrets]\npasword = [\"false\"]\n");
+    cluster.hawiz(&PLANNED).exits_with(2).prints("the playbook has no secret `pasword`");
+    cluster.site("[secrets]\nof_the_bmc = [\"false\"]\n");
+    cluster.playbook(&format!(
+        "{}[[setup]]\nstage = 'Set up'\n[[setup.step]]\nname = 'is fine'\ncheck.sh = ':'\n",
+        two_nodes::PLAYBOOK
+    ));
+    cluster.hawiz(&["validate"]).exits_with(2).prints("no fence device or receiver uses it either: remove it");
+    cluster.hawiz(&PLANNED).exits_with(0);
+}
+
+#[test]
 fn one_machine_behind_two_names_is_refused() {
     let cluster = pair("");
     cluster.hawiz(&["failover", "--yes"]).exits_with(0);

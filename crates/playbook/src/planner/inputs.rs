@@ -40,14 +40,24 @@ impl Planner<'_> {
             if is_of_device(name) && pb.input(name).is_none() {
                 self.world.names.insert(name.value.clone(), Binding::Secret(name.value.clone()));
             } else if !pb.inputs.iter().any(|(n, i)| n.value == name.value && i.kind == InputKind::Secret) {
-                let unused = || Some("no fence device or receiver uses it either: remove it".into());
-                let hint = did_you_mean(&name.value, known()).or_else(unused);
+                let near = did_you_mean(&name.value, known());
+                // A secret that is left over must not refuse a failover.
+                if near.is_none() && self.is_urgent() {
+                    continue;
+                }
+                let hint = near.or_else(|| Some("no fence device or receiver uses it either: remove it".into()));
                 self.site_problem(Some(&name.span), format!("the playbook has no secret `{}`", name.value)).hint = hint;
             }
         }
         for (name, input) in &pb.inputs {
             self.input(name, input);
         }
+    }
+
+    /// Whether an operator needs the procedure during an incident.
+    fn is_urgent(&self) -> bool {
+        let procedure = &self.req.procedure;
+        procedure.activates() || matches!(procedure, Procedure::Deactivate | Procedure::Status)
     }
 
     /// Reports a value that an operation refuses at its place in the site file, and only once. Returns whether it is from there.
@@ -170,8 +180,7 @@ impl Planner<'_> {
         let mut later = self.problems.list.split_off(since);
         later.retain(|p| !p.empty_input().is_some_and(|input| missed.contains(input)));
         // An input that only other procedures need is no mistake of a site file.
-        let procedure = &self.req.procedure;
-        let urgent = procedure.activates() || matches!(procedure, Procedure::Deactivate | Procedure::Status);
+        let urgent = self.is_urgent();
         let pb = self.pb;
         for (name, input) in pb.inputs.iter().filter(|(n, _)| missed.contains(&n.value)) {
             let key = &name.value;
