@@ -91,6 +91,9 @@ def status_tells_when_the_site_file_has_changed(hosts: Pair) -> None:
     hosts.site.write_text(site.replace('"10.5.106.12"', '"10.5.106.13"'))
     assert "it was set up for another address of web2" in " ".join(hosts.attempt("status")[1].split())
     hosts.site.write_text(site)
+    guard = "/etc/hawiz/guard/notes"
+    hosts.on("web1", f"""sed -i "s/^peers='/&gone=10.5.106.99 /" {guard}; grep -q gone= {guard}""")
+    assert "cannot ask gone" not in hosts.hawiz("setup", "all", "--finish", "--yes", says="ready"), "it is no longer a node"
     for node in NODES:
         hosts.on(node, "mkdir -p /srv/more; echo x >/srv/more/x")
     hosts.set_input("folders", '["/srv/data/notes", "/srv/more"]')
