@@ -150,8 +150,11 @@ impl<'a> Proposal<'a> {
         let later = later_runs(&self.runs, &self.situation, active, args)?;
         print_list(self.runs.common, "Then:", &later);
         let is_needed = !later.is_empty() || self.previews.iter().any(|preview| !preview.changes.is_empty());
-        if !is_needed {
-            print_wrapped("the nodes are set up as the site file says");
+        // An adoption asks for less than `setup`, so the check afterwards may still miss something.
+        match (is_needed, self.procedure) {
+            (true, _) => {}
+            (false, ADOPTION) => print_wrapped("the nodes are adopted already"),
+            (false, _) => print_wrapped("the nodes are set up as the site file says"),
         }
         Ok(is_needed)
     }
