@@ -92,8 +92,14 @@ fn boot_guard(database: Database) {
     let standby = if primary == "db2" { "db3" } else { "db2" };
     lab.cable(primary, "down");
     lab.power("db1", "on");
-    // "newer data", unless the last writes of db1 were lost with its power.
-    cluster.guard_says("db1", &format!("stays down: {standby} has "));
+    match database {
+        // Its files do not tell how far it had come.
+        Database::Valkey => {
+            cluster.guard_says("db1", &format!("stays down: its data cannot be compared with that of {standby}"))
+        }
+        // "newer data", unless the last writes of db1 were lost with its power.
+        _ => cluster.guard_says("db1", &format!("stays down: {standby} has ")),
+    }
     lab.cable(primary, "up");
     cluster.has_every_row(primary);
 }

@@ -78,7 +78,14 @@ impl<'l> Cluster<'l> {
     #[track_caller]
     pub fn guard_says(&self, node: &str, text: &str) {
         let log = format!("journalctl -b -q -o cat -u {}", self.database.unit());
-        wait_until(text, || self.lab.on(node, &log).contains(text));
+        let mut last = String::new();
+        wait_until(text, || {
+            let now = self.lab.on(node, &log);
+            // For the report of a failure.
+            eprint!("{}", now.strip_prefix(&last).unwrap_or_default());
+            last = now;
+            last.contains(text)
+        });
     }
     pub fn say(&self, args: &[&str]) -> HawizOutput {
         let mut hawiz = self.desk.hawiz(args);
