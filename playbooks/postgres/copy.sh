@@ -195,6 +195,7 @@ _pg_rewind() {
   pg_find || return
   _pg_restore_own || return
   _pg_keep_lost_wal || return
+  pg_kept_tl=${pg_there%%:*}
   pg_saved=$(_pg_aside hawiz-own.tar)
   _pg_entries "$pg_data" | while read -r pg_name; do
     case $pg_name in log | pg_log | *.log) ;; *) _pg_is_data "$pg_name" || printf './%s\n' "$pg_name" ;; esac
@@ -204,7 +205,18 @@ _pg_rewind() {
   rewind --progress || pg_done=$?
   _pg_restore_own || return
   [ "$pg_done" = 0 ] || return "$pg_done"
-  _pg_make_standby
+  _pg_make_standby && _pg_remove_wal_after "$pg_kept_tl"
+}
+
+# _pg_remove_wal_after TIMELINE: removes the WAL of later timelines, which pg_rewind
+# may leave. The next promotion uses their numbers again.
+_pg_remove_wal_after() {
+  for pg_file in "$pg_data"/pg_wal/[0-9A-F]???????[0-9A-F]???????????????; do
+    pg_x=${pg_file##*/}
+    if [ ! -e "$pg_file" ] || [ $((0x${pg_x%????????????????})) -le "$1" ]; then continue; fi
+    rm -f "$pg_file" "$pg_data/pg_wal/archive_status/$pg_x".* || return
+  done
+  _disk_flush "$pg_data/pg_wal/"
 }
 
 # _pg_restore_own: puts back the files that a rewind has replaced, also after it

@@ -219,10 +219,15 @@ _pg_scan() {
 
 # _pg_newest_timeline TIMELINE: prints the newest timeline of which this node has
 # WAL, at least this one. The control file learns it only at a restartpoint.
+# Files without a history are left from a rewind; the server does not read them.
 _pg_newest_timeline() {
-  for pg_file in "$pg_data"/pg_wal/[0-9A-F]???????[0-9A-F]???????????????; do :; done
-  pg_x=${pg_file##*/} pg_x=${pg_x%????????????????}
-  if [ -e "$pg_file" ] && [ $((0x$pg_x)) -gt "$1" ]; then echo $((0x$pg_x)); else echo "$1"; fi
+  for pg_file in "$pg_data"/pg_wal/[0-9A-F]???????.history; do
+    for pg_x in "${pg_file%.history}"[0-9A-F]???????????????; do break; done
+    [ -e "$pg_x" ] || continue
+    pg_x=${pg_file##*/} pg_x=$((0x${pg_x%.history}))
+    if [ "$pg_x" -gt "$1" ]; then set -- "$pg_x"; fi
+  done
+  echo "$1"
 }
 
 # _pg_position [whole]: prints the position of this node. whole: a standby leaves

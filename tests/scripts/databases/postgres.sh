@@ -58,6 +58,25 @@ case_a_primary_without_a_database_that_takes_writes_gives_no_service() {
   for name in one two; do rows "drop database $name"; done
 }
 
+case_a_node_that_is_rewound_to_an_older_timeline_keeps_nothing_of_its_own() {
+  [ "$route" = vip ] || return 0
+  # A rewind reads its WAL from the last common checkpoint on.
+  at c "alter system set wal_keep_size = '256MB'"
+  at c "select pg_reload_conf(), pg_promote()"
+  put_on c 500061
+  own=$(at c "select left(pg_walfile_name(pg_current_wal_lsn()), 8)")
+  at c "checkpoint"
+  hz deactivate --on c --yes
+  typed rejoin/rewind-target c run rejoin --on c --yes
+  all_have 500062
+  hz activate --on a --yes
+  [ -z "$(find "$dir/c/pg_wal" -name "$own*")" ] || fail "c has WAL of its own timeline"
+  # A rewind by hand leaves such a file.
+  : >"$dir/c/pg_wal/${own}0000000000000003"
+  hz activate --on a --yes
+  rm "$dir/c/pg_wal/${own}0000000000000003"
+}
+
 case_a_planned_failover_loses_no_acknowledged_write() {
   fail_over_while_writing
   hz status
