@@ -80,7 +80,7 @@ END
   elif [ "$kind" = service ] && [ "$unfinished" != - ]; then
     verdict=no why="the run $unfinished is not finished. See: hawiz status"
   elif [ "$active" = - ] && [ -z "$has_just_run" ]; then
-    verdict=no why="hawiz has deactivated it. To start it: hawiz activate --on $node"
+    verdict=no why="hawiz has deactivated it, or the last active node. To start it: hawiz activate --on $node"
   elif [ -n "$silent" ] && [ -z "$has_just_run" ]; then
     why="no answer from$silent. If no other node has taken over: hawiz activate --on $node"
   elif [ -n "$needs_record" ] && { [ "$active" != "$node" ] || [ -n "$is_contested" ]; }; then
