@@ -26,7 +26,7 @@ _guard_asks_peers() { grep -qs '^set_values() {$' "/etc/hawiz/guard/$(_guard_nam
 
 # _guard_try: warns if a login between this node and the target fails. A guard for other nodes is about to be replaced.
 _guard_try() {
-  if _guard_asks_peers && _guard_fits 2>/dev/null; then sh "/etc/hawiz/guard/$(_guard_name)" try "$target"; fi
+  if _guard_asks_peers && _guard_fits "$@" 2>/dev/null; then sh "/etc/hawiz/guard/$(_guard_name)" try "$target"; fi
 }
 
 # _guard_fits [UNITS]: whether the guard was set up with the nodes and the addresses of the site file.

@@ -91,6 +91,8 @@ def status_tells_when_the_site_file_has_changed(hosts: Pair) -> None:
     hosts.site.write_text(site.replace('"10.5.106.12"', '"10.5.106.13"'))
     assert "it was set up for another address of web2" in " ".join(hosts.attempt("status")[1].split())
     hosts.site.write_text(site)
+    hosts.on("web2", "rm -r /etc/systemd/system/notes.service.d")
+    assert "notes no longer has the drop-in of its boot guard: hawiz setup all" in " ".join(hosts.attempt("status")[1].split())
     guard = "/etc/hawiz/guard/notes"
     hosts.on("web1", f"""sed -i "s/^peers='/&gone=10.5.106.99 /" {guard}; grep -q gone= {guard}""")
     assert "cannot ask gone" not in hosts.hawiz("setup", "all", "--finish", "--yes", says="ready"), "it is no longer a node"

@@ -38,6 +38,11 @@ fits() {
     [ "${now:-${peer#*=}}" = "${peer#*=}" ] || die "it was set up for another address of ${peer%%=*}"
   done
   [ "${4-$units}" = "$units" ] || die "it was set up for the units $(echo "$units" | paste -s -d ' ' -)"
+  for unit in $units; do
+    id=$(systemctl show -p Id "$unit") || continue
+    [ -e "/etc/systemd/system/${id#Id=}.d/50-hawiz-guard-$name.conf" ] || [ -e "/etc/systemd/system/${unit%.service}.service.d/50-hawiz-guard-$name.conf" ] ||
+      die "$unit no longer has the drop-in of its boot guard"
+  done
 }
 
 case ${1-} in
