@@ -100,6 +100,8 @@ impl Run<'_> {
         let is_late = self.time_left() == Some(Duration::ZERO) && !self.position.has_target_answered;
         let why =
             (is_late && !self.limit.is_reported && !self.is_overdue()).then(|| self.reason_to_stay(&[])).flatten();
-        why.map_or(Ok(()), |why| self.report_staying(&format!("the time limit has passed, but {why}")))
+        // After a failure the nodes may show that nothing was written.
+        let text = |why: String| format!("the time limit has passed, but {why}. If the run fails, hawiz decides again");
+        why.map_or(Ok(()), |why| self.report_staying(&text(why)))
     }
 }
