@@ -73,7 +73,7 @@ impl LastProof {
     pub(crate) fn compare_version(&mut self, state_dir: &Path, files: &LoadedFiles, client: &mut dyn NodeClient) {
         let Some(then) = self.version.as_ref().filter(|_| self.outdated.is_none()) else { return };
         if version(files, &self.node, client).is_some_and(|now| now != *then) {
-            self.outdated = Some(format!("{} has another version of the server", self.node));
+            self.outdated = Some(format!("{} has another version of the server or its unit", self.node));
             let _ = self.store(state_dir, files);
         }
     }

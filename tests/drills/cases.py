@@ -79,7 +79,7 @@ def the_copy_serves_and_reaches_nothing(hosts: System) -> None:
     status = hosts.status()
     assert (status["failover_proven_by"], status["failover_proof_outdated"]) == ("drill", None), status
     hosts.on("web2", "touch -d yesterday /usr/local/bin/notes.py")
-    assert hosts.status()["failover_proof_outdated"] == "web2 has another version of the server"
+    assert hosts.status()["failover_proof_outdated"] == "web2 has another version of the server or its unit"
 
 
 def a_defect_fails_the_drill_and_leaves_no_open_run(hosts: System) -> None:
