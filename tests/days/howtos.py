@@ -56,7 +56,8 @@ def mariadb(settings: str, of_standby: str, dump: str, position: str, host: str 
     standby = f"""printf '%s\\n' [mariadb] server_id=2 {of_standby} >{CNF}; systemctl restart mariadb
         mariadb -e "change master to master_host='{PRIMARY}', master_user='repl', master_password='se same'"
         mariadb-dump --no-defaults -h {PRIMARY} -u dump --master-data {dump} | mariadb
-        mariadb -e "set sql_log_bin = 0; create user if not exists app, dump; grant all on app.* to app; grant all on *.* to dump"
+        mariadb -e "set sql_log_bin = 0; flush privileges; create user if not exists app, dump"
+        mariadb -e "set sql_log_bin = 0; grant all on app.* to app; grant all on *.* to dump"
         mariadb -e "flush privileges; {position} start slave" """
     return HowTo("mariadb", primary, standby)
 
