@@ -270,6 +270,20 @@ mod tests {
     }
 
     #[test]
+    fn the_choice_to_settle_says_what_settle_does() {
+        for (text, does) in [
+            ("A- debt", "deactivate b"),
+            ("AN debt", "make b a standby"),
+            ("AS debt", "record that b is a standby"),
+            ("SA debt last-b", "keep b"),
+            // The record says that `a` took over, so `settle` refuses.
+            ("SA debt", "see what the clean-up needs"),
+        ] {
+            assert_eq!(situation(text).choice("Finish it", Command::Settle).label, format!("Finish it: {does}"));
+        }
+    }
+
+    #[test]
     fn a_failure_leads_to_the_next_way_but_never_to_other_data() {
         let first = |text: &str, failed: &[Command], succeeded: &[Command]| {
             let known = Circumstances { failed: failed.into(), succeeded: succeeded.into(), ..Default::default() };

@@ -71,9 +71,10 @@ impl Situation {
     /// What must come before the clean-up of the only active node. Its activation would find newer data on the node that
     /// was given up, until that one is a standby.
     pub(crate) fn rejoins_before(&self, debt: &Debt) -> Option<Advice> {
-        let is_kept = debt.owes == DebtKind::Deactivation && self.holders() == [&debt.node];
-        let mut advice = self.advice_for_standbys().into_iter().filter(|_| is_kept);
-        advice.find(|advice| matches!(advice.command, SuggestedCommand::Run { .. }))
+        if debt.owes != DebtKind::Deactivation || self.holders() != [&debt.node] {
+            return None;
+        }
+        self.advice_for_standbys().into_iter().find(|advice| matches!(advice.command, SuggestedCommand::Run { .. }))
     }
 }
 

@@ -4,9 +4,10 @@
 
 use crate::Situation;
 use crate::choices::{drill, set_up_all};
+use crate::clean_up::CleanUp;
 use crate::situation::Role;
-use hawiz_core::plan::Reach;
-use hawiz_core::records::system_record::DebtKind;
+use hawiz_core::plan::{Procedure, Reach};
+use hawiz_core::records::system_record::{Debt, DebtKind};
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
 impl Situation {
@@ -37,15 +38,8 @@ impl Situation {
             ),
             Command::Unlock(_) => (None, "If that run still works, it stops half done. Ask its operator first.".into()),
             Command::Settle => {
-                let mut nodes = self.work.debts.iter().filter(|debt| debt.owes == DebtKind::Deactivation);
-                match nodes.next().map(|debt| &debt.node) {
-                    Some(node) if self.holders() == [node] => says(format!("keep {node}"), "No outage.".into()),
-                    Some(node) if self.is_replicated => says(format!("make {node} a standby"), self.follows(node)),
-                    Some(node) => says(format!("deactivate {node}"), format!("Changes only {node}.")),
-                    None => {
-                        says("the pending clean-up".into(), "Undoes a temporary change, or notes what you did.".into())
-                    }
-                }
+                let (does, cost) = self.effect_and_cost_of_clean_up();
+                says(does, cost)
             }
             Command::Run { procedure, node } => {
                 let cost = match procedure.as_str() {
@@ -65,6 +59,26 @@ impl Situation {
                 (None, NOTHING.into())
             }
         }
+    }
+
+    /// Describes the first item that `settle` can finish. It begins with the deactivations.
+    fn effect_and_cost_of_clean_up(&self) -> (String, String) {
+        let mut debts = Vec::from_iter(&self.work.debts);
+        debts.sort_by_key(|debt| debt.owes != DebtKind::Deactivation);
+        let describe = |debt: &Debt| {
+            let node = &debt.node;
+            Some(match self.clean_up(debt) {
+                CleanUp::Run(Procedure::Activate) => (format!("keep {node}"), "No outage.".into()),
+                CleanUp::Run(Procedure::Rejoin) => (format!("make {node} a standby"), self.follows(node)),
+                CleanUp::Run(_) => (format!("deactivate {node}"), format!("Changes only {node}.")),
+                CleanUp::Close(_) => (format!("record that {node} is a standby"), "Changes only the record.".into()),
+                CleanUp::Step => {
+                    ("the pending clean-up".into(), "Undoes a temporary change, or notes what you did.".into())
+                }
+                CleanUp::Obstacle(_) => return None,
+            })
+        };
+        debts.into_iter().find_map(describe).unwrap_or(("see what the clean-up needs".into(), NOTHING.into()))
     }
 
     fn follows(&self, node: &str) -> String {
