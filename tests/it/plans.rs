@@ -119,3 +119,21 @@ fn a_step_reverses_one_of_another_procedure_if_the_plan_has_it() {
     assert!(!reversed("'postgres'", &rejoin).contains(&stop));
     assert!(!reversed("{ file = 'postgres', without = ['failover', 'deactivate'] }", &rejoin).contains(&stop));
 }
+
+#[test]
+fn the_plan_and_the_checklist_name_the_announcement_after_a_split_brain() {
+    for (format, sentence) in
+        [("text", "the one that keeps it announces it"), ("md", "announce it on the one that keeps it")]
+    {
+        for (procedure, is_named) in [("deactivate", true), ("activate", false)] {
+            let out = Command::new(env!("CARGO_BIN_EXE_hawiz"))
+                .args(["--site", "examples/xcat/hawiz.toml", "plan", procedure, "--on", "xcatmn1", "--format", format])
+                .current_dir(env!("CARGO_MANIFEST_DIR"))
+                .stdin(Stdio::null())
+                .output()
+                .expect("hawiz starts");
+            assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
+            assert_eq!(String::from_utf8_lossy(&out.stdout).contains(sentence), is_named, "{procedure} as {format}");
+        }
+    }
+}

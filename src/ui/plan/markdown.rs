@@ -78,6 +78,10 @@ pub fn render(plan: &Plan, looks: Option<&Observations>) -> String {
         out.location_note(&proof.node);
         proof.steps.iter().for_each(|s| out.step(s, false));
     }
+    for address in plan.ipv4_addresses().into_iter().filter(|_| plan.closing.is_some()) {
+        out.line("");
+        out.line(&format!("If two nodes had {address}, announce it on the one that keeps it (`arping -U`)."));
+    }
     if let Some(checks) = plan.service_of(plan.target.as_deref()).filter(|_| plan.procedure.activates()) {
         out.line("");
         out.line("## At the end: does the service answer?");

@@ -1,6 +1,7 @@
 //! The end of a split brain: the node that keeps the address announces it.
 //!
 //! Neighbours may have learnt the address from the node that has just given it up. A router keeps that for hours.
+//! IPv6 needs no announcement: a neighbour notices within a minute that its entry is wrong (RFC 4861, 7.3).
 //!
 //! Invariant: only an address that exactly one other node has is announced. A failure is reported, and fails no run.
 
