@@ -1,9 +1,10 @@
 """databases postgres|valkey: settings with which a plain copy would give another result than a failover."""
 
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.drills.systems import PSQL, System, system
-from tests.support.story import play
+from tests.support.story import play, until
 
 REDIS = "REDISCLI_AUTH='se same' redis-cli -e"
 
@@ -28,16 +29,23 @@ def a_missing_program_for_the_archive_is_one(hosts: System) -> None:
 
 
 def a_database_may_be_dropped_during_the_checks(hosts: System) -> None:
-    psql = "/usr/lib/postgresql/15/bin/psql"
-    drop = f"{psql}.real -Xqc 'drop database if exists doomed' postgres"
-    wait = f"while {psql}.real -Xl | grep -q doomed; do sleep 0.1; done"
+    psql, mark = "/usr/lib/postgresql/15/bin/psql", "/tmp/doomed-is-listed"
     hosts.on("db1", f"{PSQL} -c 'create database doomed'")
-    # Before psql connects to it, the database is gone.
-    for node, first in (("db1", drop), ("db2", wait)):
-        script = f'#!/bin/sh\ncase $* in *dbname=?doomed*) {first} ;; esac\nexec {psql}.real "$@"'
-        hosts.on(node, f"mv {psql} {psql}.real; cat >{psql} <<'END'\n{script}\nEND\nchmod +x {psql}")
-    hosts.hawiz("drill", "--yes")
-    assert hosts.on("db1", f"{PSQL} -c \"select count(*) from pg_database where datname = 'doomed'\"") == "0"
+    until(lambda: "doomed" in hosts.on("db2", f"{PSQL} -l"), "the standby has the database")
+    # psql gets a script that names the database in a URI. Before it connects, the database is gone.
+    uri = "postgresql:///" + "".join(f"%{byte:02x}" for byte in b"doomed")
+    script = f"""#!/bin/sh
+        case $* in *"-f - "*lock_timeout=2s*) ;; *) exec {psql}.real "$@" ;; esac
+        input=$(cat)
+        case $input in *{uri}*) : >{mark}; while {psql}.real -Xl | grep -q doomed; do sleep 0.1; done ;; esac
+        printf '%s\\n' "$input" | {psql}.real "$@"
+    """
+    hosts.on("db2", f"mv {psql} {psql}.real; cat >{psql} <<'END'\n{script}\nEND\nchmod +x {psql}")
+    with ThreadPoolExecutor() as pool:
+        drill = pool.submit(hosts.hawiz, "drill", "--yes")
+        until(lambda: hosts.inside("db2", f"test -e {mark}")[0] == 0, "hawiz has listed the database")
+        hosts.on("db1", f"{PSQL} -c 'drop database doomed'")
+        drill.result()
 
 
 def the_copy_has_the_keys_whatever_the_files_say_about_appendonly(hosts: System) -> None:
