@@ -63,7 +63,10 @@ class Screen:
     def is_reading(self) -> bool:
         """Whether it has printed something since the last answer, and waits for a key."""
         is_raw = not termios.tcgetattr(self.device)[3] & termios.ICANON
-        return is_raw and len(self.output) > self.answered
+        # hawiz changes the mode before it draws a prompt. A list ends with a new line, and hides the cursor.
+        is_list = self.output.rfind(b"\x1b[?25l") > self.output.rfind(b"\x1b[?25h")
+        new = re.sub(rb"\x1b\[[0-9;?]*[A-Za-z]|\r", b"", self.output[self.answered :])
+        return is_raw and bool(new) and (is_list or not new.endswith(b"\n"))
 
     def question(self) -> str | None:
         """Waits for a question. Returns the lines of the last screen, or None if hawiz has ended."""
