@@ -83,10 +83,10 @@ lives() { # file
 }
 # Which processes can be seen from here.
 pid_space() { readlink /proc/self/ns/pid; }
-# Kills the process of a note, and waits until it is gone.
+# Kills the process of a note, and waits until it is gone. The end of a host may wait for a busy disk.
 finish() { # file
   tries=0
-  while lives "$1" && [ "$tries" -lt 100 ]; do
+  while lives "$1" && [ "$tries" -lt 1200 ]; do
     kill -KILL "$note_pid" 2>/dev/null
     sleep 0.05
     tries=$((tries + 1))
