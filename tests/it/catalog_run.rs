@@ -397,15 +397,11 @@ fn an_address_is_itself_and_nothing_else() {
         assert_eq!(w.changes(), ["ip addr del 10.5.106.7/8 dev eth0"]);
         w.expect(&done_text(&del), 0, "");
         assert_eq!(w.run_with(&undo(&del), &[("before", &before)]).code, 0);
-        // The announcements come from the background.
-        let mut changes = Vec::new();
-        testkit::wait_until("three announcements", || {
-            changes.extend(w.changes());
-            changes.len() > 3
-        });
+        // The announcements come from the background. `changes` empties the trace, and would lose one that comes meanwhile.
         let announces = "arping -U -c 1 -I eth0 10.5.106.7";
+        testkit::wait_until("three announcements", || w.read("trace").matches(announces).count() >= 3);
         assert_eq!(
-            changes,
+            w.changes(),
             ["ip addr add 10.5.106.7/8 scope global label eth0:0 dev eth0", announces, announces, announces]
         );
         w.expect(&undo(&add), 0, "");
