@@ -4,7 +4,7 @@
 //! they must be on that node.
 
 use crate::advice::Advice;
-use crate::situation::WaysOn;
+use crate::situation::{HeldLock, WaysOn};
 use crate::state::SystemState;
 use crate::{Nodes, Situation, reachable_nodes};
 use hawiz_core::plan::application::whole_run;
@@ -170,7 +170,25 @@ pub fn join(situations: &mut [Situation], all: &[Placement]) -> usize {
     };
     let first = situations.iter().enumerate().max_by_key(urgency).map_or(0, |(at, _)| at);
     situations[first].apart = apart(all);
+    share_locks(situations, first);
     first
+}
+
+/// A takeover of a run and a failover of all systems meet the locks of each system. So these come first in the advice.
+fn share_locks(situations: &mut [Situation], first: usize) {
+    let Situation { work, apart, .. } = &situations[first];
+    let stopped = work.stopped.as_ref().map(|(run, _)| whole_run(run));
+    let is_in_the_way = |lock: &&HeldLock| {
+        !lock.is_own && (apart.is_some() || lock.run.as_deref().is_some_and(|run| Some(whole_run(run)) == stopped))
+    };
+    let found = Vec::from_iter(situations.iter().flat_map(|it| &it.work.locks).filter(is_in_the_way).cloned());
+    let work = &mut situations[first].work;
+    for lock in found {
+        if work.locks.iter().all(|known| known.node != lock.node) {
+            work.locks.push(lock);
+            work.stopped = None;
+        }
+    }
 }
 
 /// The systems that a failover moves, in their order, each with its index.
@@ -248,6 +266,7 @@ fn select_in(all: &[Placement], group: &[usize], request: &FailoverRequest) -> R
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::advice::tests::situation;
 
     /// `db:a` is active on a, `db:a?` is lost there, `db:a-` is down there, `db:a+` has a part. The nodes of `c` and `d` are
     /// others than those of `a` and `b`. Names in capitals have no route.
@@ -308,6 +327,21 @@ mod tests {
                 Err(refusal) => assert!(refusal.message.starts_with(expected), "{state}: {}", refusal.message),
             }
         }
+    }
+
+    #[test]
+    fn a_lock_of_another_system_is_released_before_a_run_that_would_meet_it() {
+        let advice = |state: &str, holder: &str| {
+            let mut all = [situation("-A"), situation("--")];
+            all[0].work.locks.push(HeldLock { node: "a".into(), run: Some(holder.into()), ..HeldLock::default() });
+            all[1].work.stopped = Some(("1.web".into(), "b".into()));
+            assert_eq!(join(&mut all, &systems(state)), 1);
+            Vec::from_iter(all[1].advice().into_iter().map(|advice| advice.command))
+        };
+        for (state, holder) in [("DB:b web:a-", "1.db"), ("DB:b web:a-", "2.db"), ("db:b web:a-", "1.db")] {
+            assert_eq!(advice(state, holder), [Command::Unlock("a".into())], "{state}, locked by {holder}");
+        }
+        assert_eq!(advice("db:b web:a-", "2.db")[0], Command::take_over("1.web", "b"));
     }
 
     #[test]
