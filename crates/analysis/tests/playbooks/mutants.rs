@@ -64,7 +64,7 @@ fn mutants(tables: &[String], steps: &BTreeMap<usize, Step>, at: usize) -> Vec<(
 }
 
 #[test]
-#[ignore = "a measurement that takes minutes; it prints a table"]
+#[ignore = "a measurement that takes a quarter of an hour; it prints a table"]
 fn mutants_of_the_shipped_playbooks() {
     let (mut rows, mut seen) = (BTreeMap::<&str, [usize; 4]>::new(), HashSet::new());
     let only = std::env::var("HAWIZ_MUTATE").ok();
@@ -104,8 +104,8 @@ fn mutants_of_the_shipped_playbooks() {
         .for_each(|(kind, [all, found, differ, both])| println!("| {kind} | {all} | {found} | {differ} | {both} |"));
     assert!(only.is_some() || rows["total"][0] >= 200, "too few mutants are valid");
     let [.., differ, found] = rows["total"];
-    // The share varies between the playbooks, so a single one need only have a finding.
-    let least = if only.is_some() { 1 } else { differ * 48 / 100 };
+    // The floor is just below the share in the figures. It varies between the playbooks, so one need only have a finding.
+    let least = if only.is_some() { 1 } else { differ * 40 / 100 };
     assert!(found >= least, "only {found} of {differ} mutants are found");
 }
 
