@@ -13,6 +13,7 @@ Files in RUN/cloud: `instances` (NODE INSTANCE INTERFACE ADDRESS VPC a line, the
 something; `asked`, what each access key asked for, once. Made by a test: `denied`, access keys that may neither see nor switch instances; `unreadable`, why an import comes to nothing."""
 import base64
 import itertools
+import os
 import re
 import subprocess
 import sys
@@ -123,8 +124,10 @@ def run_and_boot(self, *args, **kwargs):
         keys = run / host / "root/root/.ssh/authorized_keys"
         keys.parent.mkdir(mode=0o700, exist_ok=True)
         with open(keys, "a") as file:
-            print(self.key_pairs[kwargs["key_name"]].public_key.strip(), file=file)
-        keys.chmod(0o600)
+            print(self.key_pairs[kwargs["key_name"]].public_key.strip(), file=file, flush=True)
+            keys.chmod(0o600)
+            # The disk of a host may lose unflushed data with the power.
+            os.fsync(file.fileno())
         threading.Thread(target=boot, args=(instance,), daemon=True).start()
     return reservation
 
