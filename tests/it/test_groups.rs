@@ -22,11 +22,11 @@ fn a_file_selects_its_groups_and_an_unknown_one_selects_all() {
 }
 
 #[test]
-fn each_slow_test_has_one_turn_in_three() {
-    let waiting = ["0", "1", "2"].map(|commit| sh(&format!("sh tests/select waiting {commit}")).1);
+fn each_slow_test_has_one_turn_in_six() {
+    let waiting = [0, 1, 2, 3, 4, 5].map(|commit| sh(&format!("sh tests/select waiting {commit}")).1);
     let table = std::fs::read_to_string(testkit::project().join("tests/turns")).expect("it is there");
     for line in table.lines().filter(|line| line.starts_with(|c: char| c.is_ascii_digit())) {
-        assert_eq!(waiting.iter().filter(|filter| filter.contains(line[1..].trim())).count(), 2, "{line}");
+        assert_eq!(waiting.iter().filter(|filter| filter.contains(line[1..].trim())).count(), 5, "{line}");
     }
 }
 
