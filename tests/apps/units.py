@@ -102,7 +102,7 @@ def a_database_in_the_folder_refuses_only_a_new_site_and_owners_are_compared(hos
 
 def the_last_copy_waits_for_a_process_that_outlives_the_service(hosts: Site) -> None:
     delivery = "ExecStop=/bin/sh -c 'exec 3>mail; (sleep 3; echo delivered >&3) & kill $MAINPID'"
-    begin(hosts, "mail", 8086, "KillMode=process", delivery)
+    begin(hosts, "mail", 8087, "KillMode=process", delivery)
     hosts.protect()
     hosts.hawiz("failover", "--yes", says="done and verified")
     assert hosts.on(B, "cat /var/lib/mail/mail") == "delivered"
