@@ -474,7 +474,8 @@ fn a_step_ends_with_its_own_process_whatever_holds_its_output() {
         let pid = String::from_utf8_lossy(&ended.out).trim().parse().expect("a pid");
         kill_process(rustix::process::Pid::from_raw(pid).expect("not 0"), Signal::KILL).expect("it lives on");
         let mut unread = sent("exit 5");
-        unread.stdin = Some(vec![0; 300_000]);
+        // More than a pipe holds. A shell reads it byte by byte, so much more would look like silence on a busy machine.
+        unread.stdin = Some(vec![0; 100_000]);
         assert_eq!(
             run(&mut fleet, &claim(&hello.boot, "unread", 1), &unread).end,
             StepProgress::Done(5),
