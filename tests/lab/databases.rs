@@ -90,6 +90,9 @@ fn boot_guard(database: Database) {
     // Only a standby can tell the former primary of the new one.
     let (primary, _) = cluster.unplanned("db1", &NODES[1..]);
     let standby = if primary == "db2" { "db3" } else { "db2" };
+    // It may be connected some seconds before it has anything that the new primary wrote.
+    let row = cluster.last();
+    wait_until("the standby has a row of the new primary", || !database.missing(&lab, standby).contains(&row));
     lab.cable(primary, "down");
     lab.power("db1", "on");
     match database {
