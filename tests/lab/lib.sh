@@ -111,8 +111,9 @@ cgroup_roots() {
   done
 }
 
-# How a node loses its power, for a site file.
+# How a node loses its power, for a site file. The default deadline is short, for the tests with a device that hangs.
 fence_of() { # run node
   printf '[nodes.%s.fence]\nagent    = "%s/fence_lab"\n' "$2" "$here"
-  printf 'options  = { ip = "%s", plug = "%s", username = "admin", password = "sesame" }\ndeadline = "10s"\n\n' "$1" "$2"
+  printf 'options  = { ip = "%s", plug = "%s", username = "admin", password = "sesame" }\n' "$1" "$2"
+  printf 'deadline = "%s"\n\n' "${HAWIZ_LAB_FENCE_DEADLINE:-10s}"
 }
