@@ -157,9 +157,9 @@ def use_real_power_cuts() -> None:
 @contextmanager
 def booted(world: str, data: str = "rsync", nodes: Sequence[str] = ()) -> Iterator[Path]:
     """Boots the hosts of a world, or some of them, and moves this process into their network. Yields the folder of the run."""
-    environment = {**os.environ, "HAWIZ_LAB_WORLD": world, "HAWIZ_LAB_DATA": data, "HAWIZ_LAB_NODES": " ".join(nodes)}
     # On a busy machine a host takes long to end. No story lets the fence device hang.
-    os.environ["HAWIZ_LAB_FENCE_DEADLINE"] = environment["HAWIZ_LAB_FENCE_DEADLINE"] = "2m"
+    os.environ["HAWIZ_LAB_FENCE_DEADLINE"] = "2m"
+    environment = {**os.environ, "HAWIZ_LAB_WORLD": world, "HAWIZ_LAB_DATA": data, "HAWIZ_LAB_NODES": " ".join(nodes)}
     if environment.get("HAWIZ_LAB_SYSTEM"):
         subprocess.run([LAB / "prepare"], env=environment, check=True)
     command = [LAB / "up", str(os.getpid())]
