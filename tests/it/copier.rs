@@ -1,4 +1,4 @@
-//! The copier of folders without hawiz, root or a network. The tables and cases are in `tests/copier`.
+//! The copier of folders without hawiz, root or a network. The tables and cases are in `tests/system/copier`.
 
 use std::process::Command;
 use testkit::{Story, TestCluster, project, sshd::have_programs};
@@ -12,7 +12,7 @@ fn its_decisions_are_those_of_the_tables() {
         std::os::unix::fs::symlink(&awk, &link).expect("the folder is ours");
         let path = format!("{}:{}", folder.dir.display(), std::env::var("PATH").unwrap_or_default());
         let mut sh = Command::new("sh");
-        sh.args(["tests/copier/tables.sh", "crates/core/src/catalog/copier"].map(|file| project().join(file)));
+        sh.args(["tests/system/copier/tables.sh", "crates/core/src/catalog/copier"].map(|file| project().join(file)));
         let out = sh.current_dir(&folder.dir).env("PATH", path).output().expect("sh starts");
         assert!(
             out.status.success(),
@@ -33,7 +33,7 @@ fn its_copies_are_whole_or_named_as_doubtful() {
     }
     let story = Story::new(|cases| {
         let mut python = Command::new("python3");
-        python.args(["-B", "-m", "tests.copier.cases"]).current_dir(project()).env("HAWIZ_CASES", cases);
+        python.args(["-B", "-m", "tests.system.copier.cases"]).current_dir(project()).env("HAWIZ_CASES", cases);
         python.output().expect("it is installed")
     });
     story.sampled(3).play();

@@ -1,4 +1,4 @@
-//! `hawiz setup all` and `hawiz uninstall`, with a playbook of files. `tests/days` has the shipped ones on booted hosts.
+//! `hawiz setup all` and `hawiz uninstall`, with a playbook of files. `tests/system/maintenance` has the shipped ones on booted hosts.
 
 use crate::failover::two_nodes::{PLAYBOOK, pair};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! The shell functions that must fit other programs than those of this machine. Stand-ins answer as those do.
 //!
-//! `tests/platforms` has the real ones.
+//! `tests/system/platforms` has the real ones.
 
 use std::process::Command;
 use testkit::TestCluster;

@@ -1,6 +1,6 @@
 //! What the release f96a6bc has stored for each shipped playbook opens completely: plans, a stopped run, and node records.
 //!
-//! `tests/data/released-f96a6bc/README.md` describes the files. `tests/upgrades` operates pairs that this release has set up.
+//! `tests/data/released-f96a6bc/README.md` describes the files. `tests/system/upgrades` operates pairs that this release has set up.
 
 use crate::released_answers::sorted;
 use hawiz_core::plan::Plan;

@@ -1,4 +1,4 @@
-//! `hawiz` alone on a terminal, and the screens that it leads to. `tests/incidents` has the incidents on booted hosts.
+//! `hawiz` alone on a terminal, and the screens that it leads to. `tests/system/wizard` has the incidents on booted hosts.
 
 use std::time::Duration;
 use testkit::{CommandOutput, TestCluster, pty};

@@ -1,4 +1,4 @@
-//! The playbook `service` with real applications and container engines. The cases are in `tests/apps`.
+//! The playbook `service` with real applications and container engines. The cases are in `tests/system/real_applications`.
 
 use crate::python::story;
 
@@ -7,7 +7,7 @@ macro_rules! long_tests {
         #[test]
         #[ignore = "downloads and installs its packages"]
         fn $name() {
-            story("service", concat!("apps.", $module, " ", stringify!($name)), 1);
+            story("service", concat!("system.real_applications.", $module, " ", stringify!($name)), 1);
         }
     )*};
 }
@@ -19,17 +19,17 @@ long_tests!("containers": docker podman);
 #[ignore = "downloads and installs its packages"]
 fn gitea() {
     match std::env::var_os("HAWIZ_GITEA") {
-        Some(_) => story("service", "apps.cases gitea", 1),
+        Some(_) => story("service", "system.real_applications.cases gitea", 1),
         None => testkit::skip("Debian has no Gitea: HAWIZ_GITEA names its program"),
     }
 }
 
 #[test]
 fn what_a_service_uses_beside_its_folders_is_compared() {
-    story("service", "apps.installation", 3);
+    story("service", "system.real_applications.installation", 3);
 }
 
 #[test]
 fn units_of_ordinary_kinds_move_and_a_restart_loop_fails_at_once() {
-    story("service", "apps.units", 2);
+    story("service", "system.real_applications.units", 2);
 }

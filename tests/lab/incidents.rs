@@ -1,4 +1,4 @@
-//! The wizard after incidents, and on the first day. The cases are in `tests/incidents`.
+//! The wizard after incidents, and on the first day. The cases are in `tests/system/wizard`.
 
 use crate::python::{campaign, story};
 use testkit::every;
@@ -6,7 +6,7 @@ use testkit::every;
 #[test]
 fn the_wizard_restores_the_service_or_names_the_repair() {
     for playbook in every(3, vec!["service", "postgres", "xcat"]) {
-        story(playbook, &format!("incidents.cases {playbook}"), 9);
+        story(playbook, &format!("system.wizard.cases {playbook}"), 9);
     }
 }
 
@@ -14,6 +14,6 @@ fn the_wizard_restores_the_service_or_names_the_repair() {
 #[ignore = "takes five minutes"]
 fn one_command_leads_from_a_running_application_to_a_drill() {
     for playbook in ["service", "postgres", "xcat"] {
-        campaign(playbook, &format!("incidents.first_day {playbook}"));
+        campaign(playbook, &format!("system.wizard.first_day {playbook}"));
     }
 }

@@ -1,6 +1,6 @@
 //! The race between an unplanned failover and the boot of its lost node.
 //!
-//! The engine is the real one. The guard is a model of `catalog/role_guard`, which `tests/days` runs on booted hosts.
+//! The engine is the real one. The guard is a model of `catalog/role_guard`, which `tests/system/maintenance` runs on booted hosts.
 
 use super::checker;
 use super::site::{Manner, Order, Site, System};

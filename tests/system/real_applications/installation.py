@@ -1,0 +1,113 @@
+"""What a service uses beside its folders is compared between the nodes. As root."""
+
+from tests.support.story import VIP, play, until
+from tests.system.real_applications.site import A, B, Site, site
+
+BOTH = """mkdir -p /etc/notes /srv/data/notes/uploads; chown -R notes: /srv/data/notes
+printf '%s\\n' "# written at $(date +%N)" "host = $(uname -n).example.org" 'peers = web1 web2' 'limit = 5' >/etc/notes/notes.conf"""
+
+
+def protect(hosts: Site, folder: str) -> None:
+    hosts.both(BOTH)
+    hosts.set_inputs({"name": "notes", "folders": [folder]})
+    hosts.protect()
+    until(lambda: hosts.attempt("status")[0] == 0, "the pair is healthy")
+
+
+def other_settings_and_programs_are_warnings(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    hosts.hawiz("check", "failover", "--strict")
+    hosts.on(A, "sed -i 's/limit = 5/limit = 6/' /etc/notes/notes.conf")
+    hosts.hawiz("check", "failover", "--strict", code=4, says="`file /etc/notes/notes.conf` differs")
+    hosts.hawiz("drill", "--yes", says="warning: `file /etc/notes/notes.conf` differs")
+    hosts.both(BOTH)
+    program = hosts.on(B, "systemctl show -p ExecStart notes | grep -o '/[^ ]*notes[.]py' | head -n 1")
+    hosts.on(B, f"cp {program} /root/program; : >{program}")
+    hosts.hawiz("check", "failover", "--strict", code=4, says=f"`program {program}` differs")
+    hosts.on(B, f"cat /root/program >{program}")
+
+
+def linked_files_and_named_certificates_count(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    hosts.both("""mkdir -p /var/lib/accounts; echo ann >/var/lib/accounts/users; ln -sf /var/lib/accounts/users /etc/notes/users
+        echo 'certificate /root/tls.crt' >/etc/notes/tls.conf""")
+    hosts.hawiz("check", "failover", "--strict")
+    hosts.on(A, "echo bob >>/var/lib/accounts/users")
+    hosts.on(B, """openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout /root/tls.key -subj /CN=notes -out /root/request
+        openssl x509 -req -in /root/request -signkey /root/tls.key -days -1 -out /root/tls.crt""")
+    hosts.hawiz("check", "failover", "--strict", code=4, says="`file /var/lib/accounts/users` differs")
+    hosts.hawiz("check", "failover", "--strict", code=4, says=f"`certificate of {B}` differs")
+    hosts.both("rm /etc/notes/users /etc/notes/tls.conf")
+
+
+def hidden_files_modes_and_served_folders_count_but_unused_files_do_not(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    hosts.both("mkdir -p /var/www/app /etc/notes/sites-available; echo 1 >/var/www/app/index; echo 'root /var/www/app;' >/etc/notes/web.conf")
+    hosts.on(A, "echo x >/etc/notes/sites-available/old; echo x >/etc/notes/web.conf.save")
+    hosts.hawiz("check", "failover", "--strict")
+    hosts.on(A, "echo ann >/etc/notes/.users; echo 2 >/var/www/app/index; chmod 600 /etc/notes/web.conf")
+    hosts.both("echo 'pass http://127.0.0.1:9000/; pass unix:/run/back.sock;' >/etc/notes/back.conf")
+    listen = "import socket, time; a = socket.create_server(('', 9000)); b = socket.socket(1); b.bind('/run/back.sock'); b.listen(); time.sleep(999)"
+    hosts.on(A, f'systemd-run --unit back python3 -c "{listen}"; until [ -S /run/back.sock ]; do sleep 0.1; done')
+    said = " ".join(hosts.hawiz("check", "failover", "--strict", code=4).split())
+    assert all(f"`{fact}` differs" in said for fact in ("file /etc/notes/.users", "file /etc/notes/web.conf", "files in /var/www/app")), said
+    assert "server at /run/back.sock web1: listens" in said and "server at localhost:9000 web1: listens" in said, said
+    hosts.on(A, "systemctl stop back")
+    hosts.both("rm -f /etc/notes/.users /etc/notes/web.conf /etc/notes/back.conf /run/back.sock")
+
+
+def the_settings_of_an_application_that_the_server_runs_count(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    hosts.both("""mkdir -p /etc/mailer /etc/shop; echo 'limit 1' >/etc/mailer/web.conf; ln -s /etc/mailer/web.conf /etc/notes/mailer.conf
+        echo 'root /usr/share/shop/www' >/etc/notes/shop.conf; uname -n | cksum | tee /etc/mailer/password >/etc/shop/password
+        touch /var/lib/dpkg/status""")
+    said = " ".join(hosts.hawiz("check", "failover", "--strict", code=4).split())
+    assert all(f"not ready: `file /etc/{name}/password` differs" in said for name in ("mailer", "shop")), said
+    hosts.both("rm -r /etc/mailer /etc/shop /etc/notes/mailer.conf /etc/notes/shop.conf")
+
+
+def a_failover_to_a_full_disk_is_refused(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    hosts.on(B, "mount -t tmpfs -o size=1m,nr_inodes=1 disk /srv/data/notes")
+    hosts.hawiz("check", "failover", code=4, says=f"the disk of /srv/data/notes on {B} is full")
+    hosts.on(B, "umount /srv/data/notes")
+
+
+def data_outside_the_folders_is_a_warning(hosts: Site) -> None:
+    hosts.both(BOTH)
+    hosts.set_inputs({"name": "notes", "folders": ["/srv/data/notes/uploads"]})
+    hosts.hawiz("setup", A, B, "--yes")
+    hosts.hawiz("activate", "--on", A, "--yes")
+    hosts.hawiz("check", "failover", "--strict", code=4, says="`data in /srv/data/notes/notes.db` differs: it is outside `folders`")
+
+
+def short_writes_and_a_dead_application_behind_a_web_server_are_named(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    hosts.on(A, "install -D -o notes /etc/hostname /var/lib/php/sessions/sess_1")
+    hosts.hawiz("check", "failover", says="recent files in /var/lib/php/sessions")
+    gateway = "printf 'HTTP/1.0 502 Bad Gateway\\r\\n\\r\\n' >/run/502"
+    hosts.on(A, f"{gateway}; systemd-run -q -u gateway socat TCP-LISTEN:80,fork,reuseaddr 'SYSTEM:sed -n /^.$/q; cat /run/502'")
+    hosts.set_input("port", "80")
+    until(lambda: f"http://{VIP}/ answers with 502" in " ".join(hosts.attempt("status")[1].split()), "status names it")
+    hosts.set_input("port", "8080")
+    hosts.on(A, "systemctl stop gateway; rm -r /var/lib/php")
+
+
+def a_full_disk_of_the_standby_shows_in_status(hosts: Site) -> None:
+    hosts.on(B, "mkdir -p /var/lib/hawiz-folders/notes; mount -t tmpfs -o size=1m,nr_inodes=1 disk /var/lib/hawiz-folders/notes")
+    hosts.set_inputs({"name": "notes"})
+    hosts.hawiz("status", code=4, says=f"on {B} is full: no inode is free")
+    hosts.on(B, "umount /var/lib/hawiz-folders/notes")
+
+
+play(
+    site(),
+    [other_settings_and_programs_are_warnings, data_outside_the_folders_is_a_warning, a_full_disk_of_the_standby_shows_in_status],
+    [
+        short_writes_and_a_dead_application_behind_a_web_server_are_named,
+        linked_files_and_named_certificates_count,
+        hidden_files_modes_and_served_folders_count_but_unused_files_do_not,
+        the_settings_of_an_application_that_the_server_runs_count,
+        a_failover_to_a_full_disk_is_refused,
+    ],
+)

@@ -1,0 +1,130 @@
+"""units: kinds of units and folders that ordinary services have. As root. Each case is a system of its own."""
+
+from tests.support.story import VIP, play, until
+from tests.system.real_applications.site import A, B, Site, site
+
+# It answers with the lines of its file, after it has added one.
+COUNTER = """import os, socket, sys
+server = socket.socket(fileno=3) if "LISTEN_FDS" in os.environ else socket.create_server(("", int(sys.argv[1])))
+while True:
+    with server.accept()[0] as client:
+        if client.recv(9) == b"add\\n":
+            print(1, file=open("lines", "a"))
+            client.sendall(b"%d" % len(open("lines").readlines()))"""
+
+
+def unit(hosts: Site, name: str, *lines: str) -> None:
+    text = "\n".join(["[Install]", f"WantedBy={'sockets' if name.endswith('.socket') else 'multi-user'}.target", *lines])
+    hosts.both(f"cat >/etc/systemd/system/{name} <<'END'\n{text}\nEND\nsystemctl daemon-reload")
+
+
+def begin(hosts: Site, name: str, port: int, *lines: str, units: list[str] | None = None) -> None:
+    hosts.both(f"cat >/usr/local/bin/counter.py <<'END'\n{COUNTER}\nEND\nip addr flush dev eth0 to {VIP}; rm -rf /var/lib/hawiz")
+    start = f"ExecStart=/usr/bin/python3 -I /usr/local/bin/counter.py {port}"
+    unit(hosts, f"{name}.service", "[Service]", f"StateDirectory={name}", f"WorkingDirectory=/var/lib/{name}", start, *lines)
+    hosts.set_inputs({"name": name, "units": units or [name], "folders": [f"/var/lib/{name}"], "port": port, "copy_every": 9999})
+
+
+def add(hosts: Site, port: int) -> str:
+    return hosts.on(B, f"echo add | socat -t 20 - TCP:{VIP}:{port},retry=50,interval=0.1")
+
+
+def moves_there_and_back(hosts: Site, port: int) -> None:
+    hosts.protect()
+    for count in ("1", "2"):
+        assert add(hosts, port) == count
+        hosts.hawiz("drill", "--yes", says="done and verified")
+        hosts.hawiz("failover", "--yes", says="done and verified")
+    assert add(hosts, port) == "3"
+
+
+def a_dynamic_user_with_an_empty_folder_moves(hosts: Site) -> None:
+    begin(hosts, "dynamic", 8081, "DynamicUser=yes")
+    moves_there_and_back(hosts, 8081)
+
+
+def a_service_behind_a_socket_moves_and_its_socket_is_closed_on_the_standby(hosts: Site) -> None:
+    unit(hosts, "demand.socket", "[Socket]", "ListenStream=8082")
+    begin(hosts, "demand", 8082, units=["demand.socket"])
+    hosts.on(A, "systemctl enable -q --now demand.socket; mkdir /var/lib/demand")
+    moves_there_and_back(hosts, 8082)
+    assert hosts.on(B, "systemctl is-active demand.socket demand.service || :").split() == ["inactive"] * 2
+
+
+def a_second_unit_on_the_standby_is_a_split_brain_only_if_it_writes(hosts: Site) -> None:
+    unit(hosts, "helper.service", "[Service]", "ExecStart=/bin/sh -c '[ ! -e /run/writes ] || exec 3>>/var/lib/pair/lines; exec sleep 9999'")
+    begin(hosts, "pair", 8086, units=["helper", "pair"])
+    hosts.protect()
+    assert add(hosts, 8086) == "1"
+    hosts.hawiz("failover", "--yes")
+    hosts.on(A, "rm -r /etc/systemd/system/helper.service.d; systemctl daemon-reload; systemctl start helper")
+    said = hosts.hawiz("status", code=4, says=f"{A} is not fully inactive")
+    assert "SPLIT BRAIN" not in said and f" deactivate --on {A}" in said, said
+    hosts.hawiz("failover", "--from", B, "--yes", code=4, says=f"{A} is not inactive")
+    hosts.on(A, "touch /run/writes; systemctl restart helper")
+    until(lambda: hosts.status()["state"] == "split-brain", "the unit that writes counts")
+    hosts.hawiz("deactivate", "--on", A, "--yes")
+
+
+def a_restart_loop_fails_at_once_with_its_last_lines(hosts: Site) -> None:
+    dies = "ExecStart=/bin/sh -c 'if [ -e /run/dies ]; then sleep 1; echo no licence here; exit 1; fi; exec python3 /usr/local/bin/counter.py 8083'"
+    begin(hosts, "loop", 8083, "Restart=always", "RestartSec=1", "ExecStart=", dies, "[Unit]", "StartLimitIntervalSec=0")
+    hosts.protect()
+    hosts.on(B, "touch /run/dies")
+    said = " ".join(hosts.hawiz("failover", "--yes", code=6, says="loop ends again and again").split())
+    assert "no licence here" in said.split("run ended")[-1], said
+    # The wait for the port would have seen 150.
+    assert int(hosts.on(B, "systemctl show --value -p NRestarts loop")) < 30
+    hosts.on(B, "rm /run/dies")
+    hosts.hawiz("resume", "--yes", says="done and verified")
+
+
+def a_database_in_the_folder_refuses_only_a_new_site_and_owners_are_compared(hosts: Site) -> None:
+    begin(hosts, "store", 8084)
+    hosts.on(A, "mkdir -p /var/lib/store/db/global; touch /var/lib/store/db/global/pg_control")
+    hosts.hawiz("setup", A, B, "--yes", code=4, says="or the playbook postgres")
+    plain = hosts.site.read_text()
+    hosts.site.write_text('accept = ["database in /var/lib/store/db"]\n' + plain)
+    hosts.protect()
+    hosts.hawiz("check", "failover", "--strict")
+    hosts.site.write_text(plain)
+    hosts.hawiz("setup", A, B, "--yes")
+    hosts.on(A, "useradd -u 2001 u1; install -o u1 -m 600 /dev/null /var/lib/store/private")
+    hosts.on(B, "useradd -u 2001 u2")
+    said = hosts.hawiz("check", "failover", says="warning: database in /var/lib/store/db")
+    assert "user u1 (its files go to u2)" in " ".join(said.split()), said
+    hosts.hawiz("check", "failover", "--unplanned", "--strict", code=4, says="no consistent copy of PostgreSQL")
+    for script in (":", "useradd -u 2002 u1"):
+        hosts.on(B, script)
+        hosts.on(A, f"/etc/hawiz/folders/store/copier send {B}")
+    assert hosts.on(B, "stat -c %U /var/lib/store/private") == "u1"
+
+
+def the_last_copy_waits_for_a_process_that_outlives_the_service(hosts: Site) -> None:
+    delivery = "ExecStop=/bin/sh -c 'exec 3>mail; (sleep 3; echo delivered >&3) & kill $MAINPID'"
+    begin(hosts, "mail", 8087, "KillMode=process", delivery)
+    hosts.protect()
+    hosts.hawiz("failover", "--yes", says="done and verified")
+    assert hosts.on(B, "cat /var/lib/mail/mail") == "delivered"
+
+
+def a_unit_that_a_generator_enables_is_set_up(hosts: Site) -> None:
+    begin(hosts, "made", 8085)
+    wanted = '#!/bin/sh\\nmkdir -p $1/multi-user.target.wants; ln -s /etc/systemd/system/made.service $1/multi-user.target.wants'
+    hosts.both(f"printf '{wanted}' | install -D /dev/stdin /etc/systemd/system-generators/made; systemctl daemon-reload")
+    assert hosts.on(B, "systemctl is-enabled made") == "enabled-runtime"
+    hosts.hawiz("setup", A, B, "--yes")
+    hosts.refuses(B, "systemctl start made; systemctl is-active made", "inactive")
+
+
+LONG = [
+    a_dynamic_user_with_an_empty_folder_moves,
+    a_service_behind_a_socket_moves_and_its_socket_is_closed_on_the_standby,
+    a_second_unit_on_the_standby_is_a_split_brain_only_if_it_writes,
+    a_restart_loop_fails_at_once_with_its_last_lines,
+    a_database_in_the_folder_refuses_only_a_new_site_and_owners_are_compared,
+    the_last_copy_waits_for_a_process_that_outlives_the_service,
+    a_unit_that_a_generator_enables_is_set_up,
+]
+
+play(site(), [], LONG)

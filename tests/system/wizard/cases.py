@@ -1,0 +1,215 @@
+"""Incidents. After each one the wizard restores service and redundancy, or names what a person must do.
+
+usage: python3 -m tests.system.wizard.cases service|postgres|xcat
+"""
+
+import subprocess
+import sys
+
+from tests.support.story import VIP, play, until
+from tests.system.drills.systems import PSQL
+from tests.system.wizard.operator import agreement, follow, start, wizard
+from tests.system.wizard.sites import Site, site
+
+
+def lose_the_active_node(hosts: Site, says: tuple[str, ...]) -> str:
+    """The node is silent already. Returns its name."""
+    lost = hosts.active
+    wizard(hosts, 7, ("$ hawiz failover", *says, "Done and verified", f"Needs a person: bring {lost} back"))
+    hosts.has_moved()
+    return lost
+
+
+def the_active_node_is_off_and_returns(hosts: Site) -> None:
+    hosts.power(hosts.active, "off")
+    lost = lose_the_active_node(hosts, ("Cut the power",))
+    hosts.power(lost, "on")
+    wizard(hosts, says=("$ hawiz settle",))
+    hosts.is_healthy()
+
+
+def the_active_node_is_off_without_a_fence_device(hosts: Site) -> None:
+    with hosts.without_fence_devices():
+        hosts.power(hosts.active, "off")
+        lost = lose_the_active_node(hosts, (*hosts.kind.loss, "to attest that it is inactive"))
+        hosts.power(lost, "on")
+        wizard(hosts)
+    hosts.is_healthy()
+
+
+def the_cable_of_the_active_node_is_pulled(hosts: Site) -> None:
+    hosts.cable(hosts.active, "down")
+    lost = lose_the_active_node(hosts, ("Cut the power",))
+    hosts.cable(lost, "up")
+    hosts.power(lost, "on")
+    wizard(hosts)
+    hosts.is_healthy()
+
+
+def the_active_node_is_rebooted(hosts: Site) -> None:
+    hosts.reboot(hosts.active)
+    wizard(hosts)
+    hosts.is_healthy()
+
+
+def both_nodes_are_rebooted(hosts: Site) -> None:
+    hosts.reboot(hosts.active, hosts.standby)
+    wizard(hosts)
+    hosts.is_healthy()
+
+
+def the_service_has_crashed(hosts: Site) -> None:
+    hosts.on(hosts.active, f"systemctl kill -s KILL {hosts.kind.unit}; systemctl stop {hosts.kind.unit}")
+    wizard(hosts, says=(f"{hosts.active}: {hosts.kind.unit} is", "the end of", f"$ hawiz activate --on {hosts.active}", "Continue?"))
+    hosts.is_healthy()
+
+
+def the_disk_of_the_active_node_is_full(hosts: Site) -> None:
+    with hosts.full_disk():
+        wizard(hosts, 4, ("Needs a person: correct this:", "is full"))
+    hosts.is_healthy()
+
+
+def the_standby_is_dead_and_returns(hosts: Site) -> None:
+    hosts.power(hosts.standby, "off")
+    wizard(hosts, 7, (f"Needs a person: bring {hosts.standby} back",))
+    assert hosts.serves()
+    hosts.reboot(hosts.standby)
+    wizard(hosts)
+    hosts.is_healthy()
+
+
+def a_colleague_continues_a_run(hosts: Site) -> None:
+    screen = start(hosts.colleague, "failover", "--ask-each-stage")
+    follow(screen, lambda _: f" {VIP}/" not in hosts.on(hosts.active, "ip -o addr") or hosts.kind.pauses_at(screen.text()))
+    screen.kill()
+    wizard(hosts, says=("$ hawiz unlock", "$ hawiz resume"))
+    hosts.has_moved()
+    hosts.is_healthy()
+
+
+def a_colleague_wakes_up_after_the_run_is_finished(hosts: Site) -> None:
+    screen = start(hosts.colleague, "failover", "--ask-each-stage")
+    follow(screen, lambda _: f" {VIP}/" not in hosts.on(hosts.active, "ip -o addr"))
+    wizard(hosts, says=("$ hawiz unlock", "$ hawiz resume"))
+    hosts.has_moved()
+    screen.type("y\r")
+    end = follow(screen).rsplit("exit 5", 1)[1]
+    assert "has been down" not in end and f"{hosts.active} not changed from here" in end
+    hosts.is_healthy()
+
+
+def a_lock_is_stale(hosts: Site) -> None:
+    screen = start(hosts.colleague, "failover")
+    follow(screen, lambda question: "Continue?" in question)
+    screen.kill()
+    assert "$ hawiz resume" not in wizard(hosts, says=("$ hawiz unlock",))
+    hosts.is_healthy()
+
+
+def both_nodes_are_active(hosts: Site) -> None:
+    hosts.on(hosts.standby, hosts.kind.second_start)
+    until(lambda: hosts.status()["state"] == "split-brain", "both are active")
+    facts = [f"{node}: {text}" for node in hosts.kind.nodes for text in hosts.kind.writes]
+    wizard(hosts, says=("SPLIT BRAIN", *facts, "Needs a person: decide", f"$ hawiz deactivate --on {hosts.standby}"))
+    hosts.is_healthy()
+
+
+def the_former_node_is_kept_after_a_wrong_attestation(hosts: Site) -> None:
+    kept, other = hosts.active, hosts.standby
+    hosts.cable(kept, "down")
+    with hosts.without_fence_devices():
+        hosts.hawiz("failover", "--from", kept, "--unplanned", "--attest", kept, "--yes")
+    until(hosts.serves, "the client gets an answer")
+    hosts.cable(kept, "up")
+    until(lambda: hosts.status()["state"] == "split-brain", "both are active")
+    # Like a router, the client does not ask again for a long time.
+    mac = {node: hosts.on(node, "ip -br link show eth0").split()[2] for node in (kept, other)}
+    subprocess.run(["ip", "neigh", "replace", VIP, "dev", "br0", "lladdr", mac[other], "nud", "stale"], check=True)
+    hosts.hawiz("deactivate", "--on", other, "--yes", says=f"{kept} has {VIP}, and has announced it")
+    assert mac[kept] in subprocess.run(["ip", "neigh", "show", VIP], capture_output=True, text=True, check=True).stdout
+    hosts.hawiz("settle", "--yes", code=4, says=f"run rejoin --on {other}")
+    text = wizard(hosts, says=(f"$ hawiz run rejoin --on {other}", "$ hawiz settle", f"{kept} is active since"))
+    assert "Not ready" not in text and "announced" not in text
+    hosts.is_healthy()
+    hosts.reboot(kept)
+    hosts.is_healthy()
+
+
+def the_server_is_stopped_by_a_signal(hosts: Site) -> None:
+    hosts.on(hosts.active, f"systemctl kill -s STOP {hosts.kind.unit}")
+    screen = start(hosts)
+    text = follow(screen)
+    hosts.on(hosts.active, f"systemctl kill -s CONT {hosts.kind.unit}")
+    assert screen.code in (4, 7) and "Needs a person" in text and "kill -CONT" in text and "serves clients" not in text
+    hosts.is_healthy()
+
+
+def the_service_does_not_start_again(hosts: Site) -> None:
+    broken, unit = hosts.active, hosts.kind.unit
+    folder = f"/run/systemd/system/{unit}.service.d"
+    hosts.on(broken, f"mkdir -p {folder}; printf '[Service]\\nExecStartPre=/bin/false\\n' >{folder}/broken.conf; systemctl daemon-reload")
+    hosts.on(broken, f"systemctl stop {unit}")
+    screen = start(hosts)
+    text = follow(screen, lambda _: "$ hawiz failover" in screen.text() and hosts.serves())
+    screen.kill()
+    assert "$ hawiz rollback" in text and "$ hawiz resume" not in text
+    hosts.has_moved()
+    hosts.on(broken, f"rm -r {folder}; systemctl daemon-reload")
+    wizard(hosts)
+    hosts.is_healthy()
+
+
+def the_standby_may_no_longer_replicate(hosts: Site) -> None:
+    hosts.on(hosts.active, f"{PSQL} -c 'alter role replicator nologin' -c 'select pg_terminate_backend(pid) from pg_stat_replication'")
+    wizard(hosts, 4, ("a standby is not ready", "not permitted to log in", "Needs a person"))
+    hosts.on(hosts.active, f"{PSQL} -c 'alter role replicator login'")
+    until(lambda: hosts.attempt("status")[0] == 0, "it streams again")
+
+
+def enter_alone_changes_nothing(hosts: Site) -> None:
+    hosts.hawiz("deactivate", "--on", hosts.active, "--yes")
+    before = hosts.status()["state"]
+    screen = start(hosts)
+    for _ in range(8):
+        assert screen.question(), screen.text()
+        screen.type("\r")
+    screen.question()
+    screen.kill()
+    assert "Five invalid answers" in screen.text() and hosts.status()["state"] == before, screen.text()
+    screen = start(hosts, "activate", "--on", hosts.active)
+    question = screen.question()
+    assert question and not hosts.serves(), "no activation without a question"
+    screen.type(agreement(question))
+    follow(screen)
+    assert hosts.kind.world != "xcat" or len(screen.lines()) <= 48
+    hosts.is_healthy()
+
+
+OWN_CASES = {
+    "service": [
+        the_server_is_stopped_by_a_signal,
+        the_service_does_not_start_again,
+        a_colleague_wakes_up_after_the_run_is_finished,
+        the_former_node_is_kept_after_a_wrong_attestation,
+    ],
+    "postgres": [the_server_is_stopped_by_a_signal, the_service_does_not_start_again, the_standby_may_no_longer_replicate],
+}
+
+if __name__ == "__main__":
+    play(
+        site(sys.argv[1]),
+        [the_service_has_crashed, a_lock_is_stale, enter_alone_changes_nothing],
+        [
+            the_active_node_is_off_and_returns,
+            the_active_node_is_rebooted,
+            both_nodes_are_rebooted,
+            the_disk_of_the_active_node_is_full,
+            the_cable_of_the_active_node_is_pulled,
+            the_standby_is_dead_and_returns,
+            the_active_node_is_off_without_a_fence_device,
+            a_colleague_continues_a_run,
+            *OWN_CASES.get(sys.argv[1], []),
+            both_nodes_are_active,
+        ],
+    )
