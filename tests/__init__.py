@@ -1,1 +1,1 @@
-"""The tests that are written in Python. Run one as a module, in the top folder: `python3 -m tests.system.service_with_folders.cases`."""
+"""The tests that are written in Python. `sh tests/run pytest` runs them."""

@@ -1,7 +1,7 @@
 //! The copier of folders without hawiz, root or a network. The tables and cases are in `tests/system/copier`.
 
 use std::process::Command;
-use testkit::{Story, TestCluster, project, sshd::have_programs};
+use testkit::{TestCluster, project};
 
 #[test]
 fn its_decisions_are_those_of_the_tables() {
@@ -21,20 +21,4 @@ fn its_decisions_are_those_of_the_tables() {
             String::from_utf8_lossy(&[out.stdout, out.stderr].concat())
         );
     }
-}
-
-#[test]
-fn its_copies_are_whole_or_named_as_doubtful() {
-    if !have_programs(&["python3", "rsync", "unshare"]) {
-        return;
-    }
-    if !Command::new("unshare").args(["-rm", "mount", "--bind", "/tmp", "/srv"]).status().is_ok_and(|s| s.success()) {
-        return testkit::skip("no mounts of one's own here");
-    }
-    let story = Story::new(|cases| {
-        let mut python = Command::new("python3");
-        python.args(["-B", "-m", "tests.system.copier.cases"]).current_dir(project()).env("HAWIZ_CASES", cases);
-        python.output().expect("it is installed")
-    });
-    story.sampled(3).play();
 }

@@ -51,7 +51,6 @@ mod playbook_xcat; // the shipped playbook for xCAT
 mod polling;
 mod prompt_pty; // keys at a prompt
 mod readme; // README and docs are true
-mod real_tools; // the catalogue with the real arping, BIND, HAProxy and PgBouncer
 mod reference; // the generated tables of the docs
 mod released_answers; // answers files of the last release
 mod released_state; // plans, runs and node records of the last release
@@ -67,7 +66,6 @@ mod service; // as its clients see it
 mod session; // the shell on a node
 mod shipped_revisions; // a change of a shipped playbook needs a decision
 mod simulator; // random playbooks and faults on the model of the nodes
-mod story_cases; // stories in shell and Python
 mod system_record; // who is active since when
 mod takeover; // a second control host continues a run
 mod test_groups; // `tests/run` and its table of groups

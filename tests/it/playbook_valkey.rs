@@ -1,6 +1,7 @@
 //! The functions of the playbook `valkey` that decide without a server: each has a table of inputs and results.
 //!
-//! They run in dash and in bash, the `sh` of Debian and of Red Hat. Real servers are in `tests/it/databases.rs`.
+//! They run in dash and in bash, the `sh` of Debian and of Red Hat. Real servers are in
+//! `tests/system/test_database_servers.py`.
 
 use std::process::Command;
 use testkit::TestCluster;

@@ -21,7 +21,6 @@ const ROOM: Duration = Duration::from_secs(900);
 const NO_ROOM: i32 = 75;
 /// How long a whole command is waited for.
 const ANY_COMMAND: Duration = Duration::from_secs(900);
-const ANY_SCRIPT: Duration = Duration::from_secs(2 * 3600);
 
 pub fn script(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab").join(name)
@@ -279,17 +278,6 @@ pub fn run_to_end(command: &mut Command) -> Output {
 /// The same with this as its input: less than a pipe holds.
 #[track_caller]
 pub fn run_with_input(command: &mut Command, input: &str) -> Output {
-    run_within(ANY_COMMAND, command, input)
-}
-
-/// Like `run_to_end`, for a script of many commands. With all its cases, it may take an hour.
-#[track_caller]
-pub fn run_script(command: &mut Command) -> Output {
-    run_within(if testkit::all_wanted() { ANY_SCRIPT } else { ANY_COMMAND }, command, "")
-}
-
-#[track_caller]
-fn run_within(limit: Duration, command: &mut Command, input: &str) -> Output {
     let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let mut child = child.expect("what the lab runs is there");
     // One that does not read what it is given says so by its exit code.
@@ -298,7 +286,7 @@ fn run_within(limit: Duration, command: &mut Command, input: &str) -> Output {
         read_in_background(child.stdout.take().expect("piped")),
         read_in_background(child.stderr.take().expect("piped")),
     ];
-    let until = Instant::now() + limit;
+    let until = Instant::now() + ANY_COMMAND;
     let status = loop {
         let status = child.try_wait().expect("a child of ours");
         if let Some(status) = status

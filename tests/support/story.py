@@ -4,12 +4,12 @@ import ctypes
 import json
 import os
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
+from typing import Generic, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 LAB = ROOT / "tests/lab"
@@ -22,27 +22,12 @@ NO_ROOM = 75
 SetUp = TypeVar("SetUp")
 
 
-def play(
-    set_up: AbstractContextManager[SetUp],
-    cases: Sequence[Callable[[SetUp], None]],
-    long: Sequence[Callable[[SetUp], None]] = (),
-) -> None:
-    """Plays the cases that HAWIZ_CASES names, or all. `testkit::Story` describes the lines that it prints.
+@dataclass(frozen=True)
+class Story(Generic[SetUp]):
+    """Cases that share a set-up. A case must pass as the first one, and after any of those before it."""
 
-    A case must pass as the first one, and after any of those before it.
-    """
-    known = {case.__name__: case for case in [*cases, *long]}
-    wanted = os.environ.get("HAWIZ_CASES", "").split() or list(known)
-    if wanted == ["list"]:
-        print(*(name + " long" * (case in long) for name, case in known.items()), sep="\n")
-        return
-    if unknown := set(wanted) - set(known):
-        sys.exit(f"no such case: {', '.join(sorted(unknown))}. HAWIZ_CASES=list prints the names")
-    with set_up as subject:
-        for name in wanted:
-            print(f"== case {name}", flush=True)
-            known[name](subject)
-    print("== well done")
+    set_up: AbstractContextManager[SetUp]
+    cases: Sequence[Callable[[SetUp], None]]
 
 
 def until(condition: Callable[[], object], what: str) -> None:

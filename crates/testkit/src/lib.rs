@@ -10,7 +10,6 @@ pub mod pty;
 mod random;
 mod selection;
 pub mod sshd;
-mod story;
 pub mod test_node;
 mod waiting;
 
@@ -20,5 +19,4 @@ pub use places::{program, project, scratch};
 pub use playbooks::{FRAGILE, failover, one_node, parse_shipped, step};
 pub use random::{Rng, rounds};
 pub use selection::{all_wanted, campaign, distinct_boundaries, every, sample, skip, skip_without};
-pub use story::Story;
 pub use waiting::{in_parallel, wait_for, wait_until};

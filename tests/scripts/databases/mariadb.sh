@@ -63,7 +63,7 @@ case_a_primary_under_the_global_read_lock_gives_no_service() {
   sql a "kill $blocker"
 }
 
-case_no_standby_is_activated_beside_a_crashed_primary_that_has_more() { # long
+case_no_standby_is_activated_beside_a_crashed_primary_that_has_more() {
   begin_on a
   for node in b c; do sql "$node" "stop slave io_thread"; done
   put 999996

@@ -64,13 +64,13 @@ case_clients_of_pgbouncer_only_wait_also_if_hawiz_is_killed() {
   rows "insert into t values (3)"
 }
 
-case_clients_follow_by_dns() { # long
+case_clients_follow_by_dns() {
   use_route dns
   refused 4 "does not accept updates" failover --from a --to b --yes --set "dns_key=$dir/wrong.key"
   clients_follow
 }
 
-case_clients_follow_by_commands() { # long
+case_clients_follow_by_commands() {
   use_route commands
   refused 4 "route_where has ended with 1" failover --from a --to b --yes --set route_where=false
   clients_follow

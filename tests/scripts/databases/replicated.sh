@@ -40,7 +40,7 @@ all_have() { # N: the client writes it, and it reaches each node
   for each in a b c; do await has "$each" "$1"; done
 }
 
-case_a_standby_that_is_behind_does_not_replace_a_lost_primary() { # long
+case_a_standby_that_is_behind_does_not_replace_a_lost_primary() {
   all_have 500010
   ip link set to-c down
   put 500011
@@ -52,7 +52,7 @@ case_a_standby_that_is_behind_does_not_replace_a_lost_primary() { # long
   all_have 500012
 }
 
-case_the_writes_of_a_standby_that_has_diverged_are_not_lost_unasked() { # long
+case_the_writes_of_a_standby_that_has_diverged_are_not_lost_unasked() {
   all_have 500020
   diverge c 500021
   answers diverged run rejoin --on c --yes
@@ -62,7 +62,7 @@ case_the_writes_of_a_standby_that_has_diverged_are_not_lost_unasked() { # long
   if has c 500021; then fail "c has kept its own write"; fi
 }
 
-case_a_standby_with_foreign_data_does_not_replace_a_lost_primary() { # long
+case_a_standby_with_foreign_data_does_not_replace_a_lost_primary() {
   all_have 500030
   make_foreign c
   cut_off a
@@ -73,14 +73,14 @@ case_a_standby_with_foreign_data_does_not_replace_a_lost_primary() { # long
   has c 500030
 }
 
-case_a_primary_that_is_unreadable_is_not_taken_for_down() { # long
+case_a_primary_that_is_unreadable_is_not_taken_for_down() {
   lock_out a
   answers unreadable failover --from a --to b --yes
   let_in a
   all_have 500040
 }
 
-case_a_lost_primary_that_has_returned_gives_up_its_last_write_only_when_asked() { # long
+case_a_lost_primary_that_has_returned_gives_up_its_last_write_only_when_asked() {
   all_have 500050
   cut_off a
   put_on a 500051

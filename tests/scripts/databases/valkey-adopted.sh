@@ -89,7 +89,7 @@ case_a_primary_that_runs_at_another_port_is_not_down() {
   in_net b "$tool-cli" -p 6390 -a sesame --no-auth-warning CONFIG SET port 6379
 }
 
-case_a_primary_with_only_an_append_only_file_starts_unasked_after_a_normal_stop() { # long
+case_a_primary_with_only_an_append_only_file_starts_unasked_after_a_normal_stop() {
   once adopt
   begin_on b
   # These hosts have no systemd, so the case leaves the note that the boot guard leaves.

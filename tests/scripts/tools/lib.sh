@@ -1,4 +1,4 @@
-# What the scripts of this folder share. `tests/it/real_tools.rs` runs each as `NAME.sh HAWIZ DIR`, in namespaces of its own.
+# What the scripts of this folder share. `tests/system/test_real_tools.py` runs each as `NAME.sh HAWIZ DIR`, in namespaces of its own.
 # These servers start at once, so each case gets new ones and may leave anything behind.
 # shellcheck shell=sh
 # shellcheck source=tests/support/story.sh

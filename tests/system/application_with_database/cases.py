@@ -4,7 +4,7 @@ import re
 import sys
 import time
 
-from tests.support.story import play, until
+from tests.support.story import Story, until
 from tests.system.application_with_database.stack import NODES, Stack, other, stack
 
 
@@ -101,17 +101,16 @@ def uninstall_removes_all_systems_and_leaves_the_service(hosts: Stack) -> None:
     assert not hosts.missing(node)
 
 
-if __name__ == "__main__":
-    play(
-        stack(sys.argv[1]),
-        [one_question_moves_all_and_no_client_gets_an_error],
-        [
-            the_drill_shows_whether_the_application_reaches_its_database,
-            one_system_that_is_not_ready_keeps_all_where_they_are,
-            an_application_that_does_not_start_is_half_moved_and_moves_back,
-            after_a_power_cut_each_incomplete_upload_is_in_the_stated_gap,
-            after_a_boot_the_application_waits_for_its_database,
-            a_live_drill_has_one_question,
-            uninstall_removes_all_systems_and_leaves_the_service,
-        ],
-    )
+STORY = Story(
+    stack(sys.argv[1]),
+    [
+        one_question_moves_all_and_no_client_gets_an_error,
+        the_drill_shows_whether_the_application_reaches_its_database,
+        one_system_that_is_not_ready_keeps_all_where_they_are,
+        an_application_that_does_not_start_is_half_moved_and_moves_back,
+        after_a_power_cut_each_incomplete_upload_is_in_the_stated_gap,
+        after_a_boot_the_application_waits_for_its_database,
+        a_live_drill_has_one_question,
+        uninstall_removes_all_systems_and_leaves_the_service,
+    ],
+)

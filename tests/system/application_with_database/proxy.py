@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.support.story import VIP, booted, play, until
+from tests.support.story import VIP, Story, booted, until
 from tests.system.application_with_database.applications import APPLICATIONS
 from tests.system.application_with_database.stack import NODES, Stack, other
 
@@ -58,12 +58,11 @@ def a_lost_router_is_named_and_settle_corrects_it(hosts: Stack) -> None:
     assert hosts.active() == other(source) and not hosts.missing(other(source))
 
 
-if __name__ == "__main__":
-    play(
-        behind_haproxy(),
-        [
-            the_drill_asks_the_application_without_haproxy,
-            a_login_that_differs_on_the_target_refuses_the_failover,
-            a_lost_router_is_named_and_settle_corrects_it,
-        ],
-    )
+STORY = Story(
+    behind_haproxy(),
+    [
+        the_drill_asks_the_application_without_haproxy,
+        a_login_that_differs_on_the_target_refuses_the_failover,
+        a_lost_router_is_named_and_settle_corrects_it,
+    ],
+)

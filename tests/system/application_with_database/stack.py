@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.screen import Screen
-from tests.support.story import HAWIZ, LAB, VIP, ControlHost, Hosts, booted, until
+from tests.support.story import LAB, VIP, ControlHost, Hosts, booted, until
 from tests.system.application_with_database.applications import APPLICATIONS, Application
 
 NODES = ("db1", "db2")
@@ -61,6 +61,20 @@ class Client(threading.Thread):
         return max(later - earlier for earlier, later in itertools.pairwise(times) if later > since)
 
 
+def converse(host: ControlHost, *words: str) -> tuple[int | None, list[str], str]:
+    """Runs hawiz on a terminal, and agrees to all. Returns the exit code, the last line of each question, and the screen."""
+    command = [*host.program, "--site", str(host.site), "--state-dir", str(host.station / "state"), *words]
+    screen, questions = Screen(command, host.station, host.environment), list[str]()
+    while (question := screen.question()) is not None:
+        questions.append(question.splitlines()[-1])
+        assert len(questions) < 10, screen.text()
+        word = re.search(r"[Tt]ype [`'\"]?(db\d)|\((db1), ", questions[-1])
+        keys = word[1] or word[2] if word else "q" if "What now?" in question[-160:] else "y"
+        keys = "it does no harm" if "how was it settled" in " ".join(question[-240:].split()) else keys
+        screen.type(f"{keys}\r")
+    return screen.code, questions, screen.text()
+
+
 class Stack(Hosts):
     def __init__(self, run: Path, application: Application) -> None:
         super().__init__(run, {"HAWIZ_SECRET_REPL_PASSWORD": "se same", "HAWIZ_TIMEOUT": "10"})
@@ -81,18 +95,7 @@ class Stack(Hosts):
         self.client.await_answer()
 
     def converse(self, *words: str, operator: ControlHost | None = None) -> tuple[int | None, list[str], str]:
-        """Runs hawiz on a terminal, and agrees to all. Returns the exit code, the last line of each question, and the screen."""
-        host = operator or self
-        command = [HAWIZ, "--site", str(host.site), "--state-dir", str(host.station / "state"), *words]
-        screen, questions = Screen(command, host.station, host.environment), list[str]()
-        while (question := screen.question()) is not None:
-            questions.append(question.splitlines()[-1])
-            assert len(questions) < 10, screen.text()
-            word = re.search(r"[Tt]ype [`'\"]?(db\d)|\((db1), ", questions[-1])
-            keys = word[1] or word[2] if word else "q" if "What now?" in question[-160:] else "y"
-            keys = "it does no harm" if "how was it settled" in " ".join(question[-240:].split()) else keys
-            screen.type(f"{keys}\r")
-        return screen.code, questions, screen.text()
+        return converse(operator or self, *words)
 
     def agree(self, *words: str) -> tuple[list[str], str]:
         code, questions, said = self.converse(*words)

@@ -1,6 +1,7 @@
 """cases: the copier with the real rsync, without root and without hawiz. Each case has nodes of its own."""
 
 import contextlib
+import itertools
 import os
 import random
 import signal
@@ -10,8 +11,8 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from tests.support.story import play, until
-from tests.system.copier.nodes import Node, is_like, nodes
+from tests.support.story import Story, until
+from tests.system.copier.nodes import Node, is_like, nodes, stored
 
 # This file is too large for a local copy, so a change during its transfer makes the copy doubtful.
 REWRITE = "date +%N >/srv/app/hot.new; truncate -s 9M /srv/app/hot.new; mv /srv/app/hot.new /srv/app/hot"
@@ -373,8 +374,8 @@ def a_kill_at_each_flush_leaves_one_whole_copy(_: None) -> None:
 
 
 def nodes_are_upgraded_one_at_a_time(_: None) -> None:
-    for first in (0, 1):
-        with nodes(released="ab") as pair:
+    for release, first in itertools.product(("f96a6bc", "c092caba"), (0, 1)):
+        with nodes(release=release) as pair:
             a, b = pair
             lot = random.Random(first)
             pair[first].install()
@@ -382,8 +383,8 @@ def nodes_are_upgraded_one_at_a_time(_: None) -> None:
                 for _change in range(12):
                     change_at_random(source, lot)
                 source.hand_over(target)
-                # The released copier leaves its links to hawiz.
-                for node in pair:
+                # That copier leaves its links to hawiz.
+                for node in pair if release == "f96a6bc" else ():
                     node.sh("rm -rf ../.hawiz-app/complete")
                 is_like(a, b)
             pair[1 - first].install()
@@ -393,7 +394,7 @@ def nodes_are_upgraded_one_at_a_time(_: None) -> None:
 
 
 def an_interrupted_copy_of_the_release_is_restored_by_the_upgrade(_: None) -> None:
-    with nodes(released="ab") as (a, b):
+    with nodes(release="f96a6bc") as (a, b):
         former = a.tree()
         a.sh("echo new >old; touch new")
         b.stand_in("sync", "[ ! -e /srv/app/new ] || exit 1")
@@ -405,7 +406,24 @@ def an_interrupted_copy_of_the_release_is_restored_by_the_upgrade(_: None) -> No
         assert b.tree() == former
 
 
+def the_stored_state_of_c092caba_outlives_the_upgrade(_: None) -> None:
+    for folder, name in (("service", "web1"), ("service", "web2"), ("application", "db1"), ("application", "db2")):
+        with nodes(release="c092caba") as (_a, node):
+            archive = stored("c092caba") / folder / "stopped.tar.gz"
+            node.sh(f"tar -xzf '{archive}' -C '{node.store}' --no-same-owner --strip-components=3 ./copier/{name}")
+            before = dict(line.split("=") for line in (node.store / "state").read_text().splitlines())
+            node.settings["folders"] = "/srv/album" if folder == "application" else "/srv/data/notes"
+            (node.home / node.settings["folders"][1:]).mkdir(parents=True)
+            node.install()
+            after = dict(line.split("=") for line in (node.store / "state").read_text().splitlines())
+            assert before.items() <= after.items(), (before, after)
+            node.order("is", before["role"])
+            if before["role"] == "standby":
+                node.order("describe", says=time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(int(before["began"]) // 1000)))
+
+
 CASES = [
+    the_stored_state_of_c092caba_outlives_the_upgrade,
     only_the_lock_of_the_activating_run_pauses_the_timer,
     an_idle_copy_and_the_way_back_call_no_rsync,
     a_doubtful_copy_is_named_and_the_consistent_one_is_taken,
@@ -424,11 +442,9 @@ CASES = [
     changes_on_the_standby_are_named_and_repaired,
     a_link_in_the_folder_leads_no_removal_outside,
     an_interrupted_copy_of_the_release_is_restored_by_the_upgrade,
-]
-LONG = [
     random_changes_arrive_through_copies_and_failovers,
     a_kill_at_each_flush_leaves_one_whole_copy,
     nodes_are_upgraded_one_at_a_time,
 ]
 
-play(contextlib.nullcontext(), CASES, LONG)
+STORY = Story(contextlib.nullcontext(), CASES)

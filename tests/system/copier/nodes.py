@@ -15,7 +15,6 @@ from pathlib import Path
 from tests.support.story import ROOT
 
 SOURCES = ROOT / "crates/core/src/catalog/copier"
-RELEASED = ROOT / "tests/data/released-f96a6bc/service/copier.gz"
 ENTER = """#!/bin/sh
 at=${0%/*}/$1
 shift
@@ -29,7 +28,13 @@ exec "$top/enter" "$to" sh "$top/$to/etc/copier" receive "$(cat /run/name)" "$*"
 """
 
 
-def program() -> str:
+def stored(release: str) -> Path:
+    return ROOT / f"tests/data/released-{release}"
+
+
+def program(release: str = "") -> str:
+    if release:
+        return gzip.decompress((stored(release) / "service/copier.gz").read_bytes()).decode()
     others = {"state.sh", "snapshots.sh", "btrfs.sh", "zfs.sh"}
     parts = [SOURCES / "state.sh", SOURCES.parent / "authorized_keys.sh", SOURCES.parent / "library/disk.sh"]
     parts += [part for part in sorted(SOURCES.rglob("*.sh")) if part.name not in others]
@@ -48,9 +53,9 @@ class Node:
         self.settings |= {"every": "60", "user": "root", "port": "22", "numeric": "true", "running": "test -e /run/app"}
         self.settings["peers"] = "\n".join(f"{peer} node-{peer}" for peer in peers)
 
-    def install(self, is_released: bool = False, **settings: str) -> None:
+    def install(self, release: str = "", **settings: str) -> None:
         self.settings |= settings
-        (self.home / "etc/copier").write_text(gzip.decompress(RELEASED.read_bytes()).decode() if is_released else program())
+        (self.home / "etc/copier").write_text(program(release))
         (self.home / "etc/settings").write_text("".join(f"{k}={shlex.quote(v)}\n" for k, v in self.settings.items()))
         self.order("install")
 
@@ -113,7 +118,7 @@ def is_like(one: Node, other: Node) -> None:
 
 
 @contextmanager
-def nodes(names: str = "ab", released: str = "") -> Iterator[list[Node]]:
+def nodes(names: str = "ab", release: str = "") -> Iterator[list[Node]]:
     """The first one is active, with one file. The others have their first copy."""
     with tempfile.TemporaryDirectory(prefix="hawiz-copier-") as folder:
         top = Path(folder)
@@ -123,7 +128,7 @@ def nodes(names: str = "ab", released: str = "") -> Iterator[list[Node]]:
             path.chmod(0o755)
         made = [Node(top, name, [peer for peer in names if peer != name]) for name in names]
         for node in made:
-            node.install(node.name in released)
+            node.install(release)
         made[0].sh("echo old >old")
         made[0].activate()
         for node in made[1:]:

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from tests.support.story import VIP, play, read_until, result
+from tests.support.story import VIP, Story, read_until, result
 from tests.system.drills.systems import HOME, System, system
 
 # What an ordinary unit may do at its start. In the sandbox each write succeeds, and each way out fails.
@@ -213,8 +213,6 @@ CASES = [
     a_defect_fails_the_drill_and_leaves_no_open_run,
     settle_removes_what_a_killed_drill_has_left,
     a_failover_ends_the_drill,
-]
-LONG = [
     a_taken_port_is_found,
     a_missing_mount_and_a_full_disk_are_found,
     the_copy_has_the_restrictions_of_the_node,
@@ -225,4 +223,4 @@ LONG = [
     a_live_drill_returns,
 ]
 
-play(system("service", *sys.argv[1:]), CASES, LONG)
+STORY = Story(system("service", *sys.argv[1:]), CASES)

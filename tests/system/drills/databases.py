@@ -3,7 +3,7 @@
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.support.story import play, until
+from tests.support.story import Story, until
 from tests.system.drills.systems import PSQL, System, system
 
 REDIS = "REDISCLI_AUTH='se same' redis-cli -e"
@@ -76,4 +76,4 @@ CASES = {
     "valkey": [the_copy_has_the_keys_whatever_the_files_say_about_appendonly, a_start_in_another_folder_fails_the_drill],
 }
 
-play(system(sys.argv[1]), [], CASES[sys.argv[1]])
+STORY = Story(system(sys.argv[1]), CASES[sys.argv[1]])

@@ -1,13 +1,13 @@
 """The ordinary days of a database: `setup all`, restarts, reboots, a removed node, and the removal of hawiz.
 
-usage: python3 -m tests.system.maintenance.databases postgres|mariadb|valkey
+Its argument: postgres|mariadb|valkey
 """
 
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.drills.systems import System, system
 
 KIND = sys.argv[1]
@@ -172,21 +172,22 @@ def uninstall_leaves_the_replication(hosts: System) -> None:
     hosts.hawiz("setup", "all", "--finish", "--yes", says="ready")
 
 
-if __name__ == "__main__":
-    play(
-        system(KIND),
-        [a_second_setup_changes_nothing, the_primary_serves_again_after_a_boot, a_run_on_the_standby_keeps_it_down_until_its_end],
-        [
-            a_restart_needs_no_standby,
-            a_standby_whose_server_is_down_answers_through_its_guard,
-            *[
-                an_append_only_file_keeps_it_down_only_after_a_crash,
-                after_a_power_cut_of_both_the_newest_append_only_file_counts,
-                a_standby_with_a_damaged_file_rejoins,
-            ]
-            * (KIND == "valkey"),
-            a_deactivated_primary_is_not_started_by_an_upgrade,
-            the_guard_forgets_a_node_that_has_left,
-            uninstall_leaves_the_replication,
-        ],
-    )
+STORY = Story(
+    system(KIND),
+    [
+        a_second_setup_changes_nothing,
+        the_primary_serves_again_after_a_boot,
+        a_run_on_the_standby_keeps_it_down_until_its_end,
+        a_restart_needs_no_standby,
+        a_standby_whose_server_is_down_answers_through_its_guard,
+        *[
+            an_append_only_file_keeps_it_down_only_after_a_crash,
+            after_a_power_cut_of_both_the_newest_append_only_file_counts,
+            a_standby_with_a_damaged_file_rejoins,
+        ]
+        * (KIND == "valkey"),
+        a_deactivated_primary_is_not_started_by_an_upgrade,
+        the_guard_forgets_a_node_that_has_left,
+        uninstall_leaves_the_replication,
+    ],
+)

@@ -1,12 +1,14 @@
 """A full disk shows in `status`, and a planned failover leaves it.
 
-usage: python3 -m tests.system.maintenance.disks postgres|mariadb|valkey|service
+Its argument: postgres|mariadb|valkey|service
 """
 
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from tests.support.story import play, until
+from tests.support.story import Story, until
 from tests.system.drills.systems import System, system
 
 KIND = sys.argv[1]
@@ -95,11 +97,18 @@ def a_planned_failover_leaves_a_full_disk(hosts: System) -> None:
     until(lambda: hosts.attempt("status")[0] == 0, "the pair is healthy")
 
 
-if __name__ == "__main__":
+@contextmanager
+def with_small_disks() -> Iterator[System]:
     os.environ["HAWIZ_LAB_DISK"] = "800"
-    ROOT = a_planned_failover_leaves_a_full_root_with_lock_and_records
-    if KIND == "service":
-        play(system(KIND), [ROOT], [without_a_reserve_the_service_is_not_stopped])
-    else:
-        # Valkey rewrites its configuration, and refuses if there is no room for that.
-        play(system(KIND), [a_planned_failover_leaves_a_full_disk], [ROOT] if KIND != "valkey" else [])
+    with system(KIND) as hosts:
+        yield hosts
+
+
+ROOT = a_planned_failover_leaves_a_full_root_with_lock_and_records
+CASES = {
+    "service": [ROOT, without_a_reserve_the_service_is_not_stopped],
+    # Valkey rewrites its configuration, and refuses if there is no room for that.
+    "valkey": [a_planned_failover_leaves_a_full_disk],
+}
+
+STORY = Story(with_small_disks(), CASES.get(KIND, [a_planned_failover_leaves_a_full_disk, ROOT]))

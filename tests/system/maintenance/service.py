@@ -2,7 +2,7 @@
 
 import time
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.service_with_folders.pair import COPIER, NODES, Pair, pair, request
 
 GUARD = "/etc/hawiz/guard/notes"
@@ -123,14 +123,15 @@ def uninstall_leaves_a_service_that_boots(hosts: Pair) -> None:
     before.clear()
 
 
-if __name__ == "__main__":
-    play(
-        pair("rsync"),
-        [one_command_takes_a_running_service_over, an_upgrade_restarts_only_the_active_node, the_active_node_serves_again_after_a_boot],
-        [
-            a_lock_or_a_takeover_keeps_it_down,
-            a_deactivated_node_stays_down,
-            status_tells_when_the_site_file_has_changed,
-            uninstall_leaves_a_service_that_boots,
-        ],
-    )
+STORY = Story(
+    pair("rsync"),
+    [
+        one_command_takes_a_running_service_over,
+        an_upgrade_restarts_only_the_active_node,
+        the_active_node_serves_again_after_a_boot,
+        a_lock_or_a_takeover_keeps_it_down,
+        a_deactivated_node_stays_down,
+        status_tells_when_the_site_file_has_changed,
+        uninstall_leaves_a_service_that_boots,
+    ],
+)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.support.story import VIP, Hosts, booted, play, until
+from tests.support.story import VIP, Hosts, Story, booted, until
 
 NODES = ("xcatmn1", "xcatmn2")
 PROCESSES = "pgrep -f 'bin/postgre[s] -D'; systemctl show -p MainPID xcatd named dhcpd"
@@ -165,18 +165,17 @@ def uninstall_leaves_xcat_running(hosts: Hosts) -> None:
         assert not hosts.on(node, "find /etc/systemd /etc/hawiz /var/lib/hawiz -path '*hawiz*' 2>/dev/null || :")
 
 
-if __name__ == "__main__":
-    play(
-        by_hand(),
-        [the_adoption_stops_nothing],
-        [
-            own_lines_stay_on_a_serving_node_and_are_named_and_kept_elsewhere,
-            a_target_whose_database_would_not_admit_it_is_refused,
-            a_web_server_that_delivers_nothing_gives_no_service,
-            the_tables_are_read_once_and_again_after_each_change,
-            status_asks_dns_dhcp_and_tftp_as_a_compute_node_does,
-            what_answered_before_a_failover_must_answer_after_it,
-            only_the_active_node_mounts_the_storage,
-            uninstall_leaves_xcat_running,
-        ],
-    )
+STORY = Story(
+    by_hand(),
+    [
+        the_adoption_stops_nothing,
+        own_lines_stay_on_a_serving_node_and_are_named_and_kept_elsewhere,
+        a_target_whose_database_would_not_admit_it_is_refused,
+        a_web_server_that_delivers_nothing_gives_no_service,
+        the_tables_are_read_once_and_again_after_each_change,
+        status_asks_dns_dhcp_and_tftp_as_a_compute_node_does,
+        what_answered_before_a_failover_must_answer_after_it,
+        only_the_active_node_mounts_the_storage,
+        uninstall_leaves_xcat_running,
+    ],
+)

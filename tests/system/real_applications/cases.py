@@ -6,15 +6,16 @@ import shutil
 import sys
 import time
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.real_applications.applications import APPLICATIONS
 from tests.system.real_applications.site import A, B, Client, Site, site
 
-APP = APPLICATIONS[sys.argv[1]]
+NAME = sys.argv[1]
+APP = APPLICATIONS[NAME]
 
 
 def start(hosts: Site) -> None:
-    for node in (A, B) if sys.argv[1] == "gitea" else ():
+    for node in (A, B) if NAME == "gitea" else ():
         shutil.copy(os.environ["HAWIZ_GITEA"], hosts.run / node / "root/usr/local/bin/gitea")
     assert isinstance(APP.inputs["units"], list)
     units = " ".join(APP.inputs["units"])
@@ -44,8 +45,8 @@ def nothing_older_than_the_stated_time_is_lost(hosts: Site) -> None:
     stated = hosts.lose(A)
     is_whole = client.finds_once(stated)
     client.is_on = False
-    print(f"{sys.argv[1]}: {len(client.acknowledged)} writes; doubt named before the cut: {was_named}; whole: {is_whole}")
+    print(f"{NAME}: {len(client.acknowledged)} writes; doubt named before the cut: {was_named}; whole: {is_whole}")
     assert is_whole or was_named
 
 
-play(site(APP.packages, f"echo '{APP.answers}' | debconf-set-selections"), [nothing_older_than_the_stated_time_is_lost])
+STORY = Story(site(APP.packages, f"echo '{APP.answers}' | debconf-set-selections"), [nothing_older_than_the_stated_time_is_lost])

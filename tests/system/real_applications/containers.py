@@ -3,7 +3,7 @@
 import sys
 import time
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.real_applications.site import A, B, Client, Site, site
 
 ENGINE = sys.argv[1]
@@ -84,4 +84,4 @@ def a_lost_node_boots_without_the_project(hosts: Site) -> None:
     assert hosts.on(A, f"{ENGINE} inspect -f '{{{{.HostConfig.RestartPolicy.Name}}}}' {' '.join(project)}").split() == ["always"] * 3
 
 
-play(site(f"{PACKAGES[ENGINE]} busybox-static", HOST[ENGINE], "containers"), [a_lost_node_boots_without_the_project])
+STORY = Story(site(f"{PACKAGES[ENGINE]} busybox-static", HOST[ENGINE], "containers"), [a_lost_node_boots_without_the_project])

@@ -1,6 +1,6 @@
 """What a service uses beside its folders is compared between the nodes. As root."""
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.real_applications.site import A, B, Site, site
 
 BOTH = """mkdir -p /etc/notes /srv/data/notes/uploads; chown -R notes: /srv/data/notes
@@ -100,10 +100,12 @@ def a_full_disk_of_the_standby_shows_in_status(hosts: Site) -> None:
     hosts.on(B, "umount /var/lib/hawiz-folders/notes")
 
 
-play(
+STORY = Story(
     site(),
-    [other_settings_and_programs_are_warnings, data_outside_the_folders_is_a_warning, a_full_disk_of_the_standby_shows_in_status],
     [
+        other_settings_and_programs_are_warnings,
+        data_outside_the_folders_is_a_warning,
+        a_full_disk_of_the_standby_shows_in_status,
         short_writes_and_a_dead_application_behind_a_web_server_are_named,
         linked_files_and_named_certificates_count,
         hidden_files_modes_and_served_folders_count_but_unused_files_do_not,

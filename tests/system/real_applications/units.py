@@ -1,6 +1,6 @@
 """units: kinds of units and folders that ordinary services have. As root. Each case is a system of its own."""
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.real_applications.site import A, B, Site, site
 
 # It answers with the lines of its file, after it has added one.
@@ -117,7 +117,7 @@ def a_unit_that_a_generator_enables_is_set_up(hosts: Site) -> None:
     hosts.refuses(B, "systemctl start made; systemctl is-active made", "inactive")
 
 
-LONG = [
+CASES = [
     a_dynamic_user_with_an_empty_folder_moves,
     a_service_behind_a_socket_moves_and_its_socket_is_closed_on_the_standby,
     a_second_unit_on_the_standby_is_a_split_brain_only_if_it_writes,
@@ -127,4 +127,4 @@ LONG = [
     a_unit_that_a_generator_enables_is_set_up,
 ]
 
-play(site(), [], LONG)
+STORY = Story(site(), CASES)

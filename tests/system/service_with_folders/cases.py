@@ -3,7 +3,7 @@
 import sys
 import time
 
-from tests.support.story import play, until
+from tests.support.story import Story, until
 from tests.system.service_with_folders.pair import COPIER, FOLDER, NODES, Pair, pair
 from tests.system.wizard.operator import start
 
@@ -308,8 +308,6 @@ CASES = [
     status_compares_the_age_with_rpo,
     a_link_to_other_data_refuses_the_failover,
     a_start_that_fails_after_it_has_served_keeps_its_writes,
-]
-LONG = [
     an_interrupted_copy_leaves_the_complete_one_and_the_old_node_keeps_its_files,
     a_failed_start_returns,
     a_dead_service_loses_nothing,
@@ -317,4 +315,4 @@ LONG = [
     the_timer_copies,
 ]
 
-play(pair(sys.argv[1]), CASES, LONG)
+STORY = Story(pair(sys.argv[1]), CASES)

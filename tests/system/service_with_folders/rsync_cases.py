@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.support.story import play
+from tests.support.story import Story
 from tests.system.service_with_folders.pair import COPIER, FOLDER, NODES, Client, Pair, pair
 
 A, B = NODES
@@ -74,4 +74,4 @@ def with_a_small_standby() -> Iterator[Pair]:
 
 CASES = [the_last_copy_leaves_no_difference, a_standby_without_room_is_refused_and_keeps_its_complete_copy]
 
-play(with_a_small_standby(), CASES)
+STORY = Story(with_a_small_standby(), CASES)

@@ -1,6 +1,6 @@
 """shared: what the playbook `service` promises about shared storage. As root."""
 
-from tests.support.story import Hosts, play
+from tests.support.story import Hosts, Story
 from tests.system.service_with_folders.pair import FOLDER, NODES, Client, Pair, pair
 
 A, B = NODES
@@ -87,4 +87,4 @@ CASES = [
     the_service_does_not_start_on_a_clone_with_the_same_name,
 ]
 
-play(pair("shared"), CASES)
+STORY = Story(pair("shared"), CASES)

@@ -1,10 +1,10 @@
-"""cases service|postgres|xcat: this build operates a pair that a released one has set up. Only the last case runs `setup`."""
+"""cases KIND RELEASE: this build operates a pair that a released one has set up. Only the last case runs `setup`."""
 
 import signal
 import sys
 import time
 
-from tests.support.story import ControlHost, play, read_until, result, until
+from tests.support.story import ControlHost, Story, read_until, result, until
 from tests.system.upgrades.pairs import BALLAST, Pair, released_pair
 
 LOCKED = 5
@@ -24,8 +24,9 @@ def a_planned_failover_loses_nothing(hosts: Pair) -> None:
 
 def a_lost_node_is_replaced_and_stays_down_until_settle(hosts: Pair) -> None:
     lost, since = hosts.active, time.time()
-    if hosts.playbook == "service":
-        until(lambda: int(hosts.on(hosts.standby, "/etc/hawiz/folders/notes/copier age")) < time.time() - since, "a copy")
+    if hosts.kind.copied:
+        age = f"/etc/hawiz/folders/{hosts.kind.copied}/copier age"
+        until(lambda: int(hosts.on(hosts.standby, age)) < time.time() - since, "a copy")
     hosts.await_writes()
     hosts.power(lost, "off")
     code, said = hosts.attempt("failover", "--from", lost, "--unplanned", "--yes", *hosts.fence_answer(lost))
@@ -35,7 +36,7 @@ def a_lost_node_is_replaced_and_stays_down_until_settle(hosts: Pair) -> None:
     hosts.power(lost, "on")
     hosts.refuses(lost, hosts.kind.processes, "")
     hosts.hawiz("status", code=4, says="a clean-up is pending")
-    typed = hosts.answers("rejoin/rewind-target", lost) if hosts.playbook == "postgres" else ()
+    typed = hosts.answers("rejoin/rewind-target", lost) if hosts.kind.world == "postgres" else ()
     hosts.hawiz("settle", "--yes", *typed)
     hosts.is_healthy()
 
@@ -86,6 +87,8 @@ def setup_needs_no_outage_and_no_full_copy(hosts: Pair) -> None:
         hosts.hawiz("setup", hosts.standby, "--yes", code=4)
         for node in hosts.kind.nodes:
             hosts.hawiz("run", "boot-guard", "--on", node, "--yes")
+    elif hosts.playbook == "application":
+        hosts.hawiz("setup", "all", "--yes")
     else:
         hosts.hawiz("setup", *hosts.kind.nodes, "--yes")
     hosts.is_healthy()
@@ -106,4 +109,4 @@ CASES = [
     setup_needs_no_outage_and_no_full_copy,
 ]
 
-play(released_pair(sys.argv[1]), CASES)
+STORY = Story(released_pair(*sys.argv[1:]), CASES)

@@ -8,9 +8,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.support.story import ROOT, VIP, ControlHost, Hosts, booted, until
+from tests.support.story import HAWIZ, ROOT, VIP, ControlHost, Hosts, booted, until
+from tests.system.application_with_database.applications import APPLICATIONS
+from tests.system.application_with_database.stack import converse
 
-RELEASE = "f96a6bc"
 SECRETS = {"HAWIZ_SECRET_REPL_PASSWORD": "se same"}
 SQL = "cd /; runuser -u postgres -- psql -XAtqd xcatdb -v ON_ERROR_STOP=1"
 TABLE = "create table numbers (n int); grant all on numbers to public"
@@ -25,11 +26,13 @@ class Kind:
     world: str
     nodes: tuple[str, str]
     first_day: tuple[str, str]
-    # They run beside the hosts. The first gets a number as $1; the second prints all numbers.
+    # They run beside the hosts. The first gets a number as $1; the second prints all numbers, if a client can ask for them.
     write: str
     read: str
     # Prints the process ids of the service on a node.
     processes: str
+    # The name of the system whose folders are copied.
+    copied: str = ""
 
 
 # A new backend has the same command line for a moment.
@@ -38,6 +41,9 @@ PSQL = f"PGCONNECT_TIMEOUT=10 PGPASSWORD=secret psql -XAtqw -h {VIP} -U xcatadm 
 CURL = "curl --noproxy '*' -fsS -m 10"
 XCAT = f"""cd /; systemctl start postgresql@15-main; {SQL} -c "alter role xcatadm password 'secret'"
     echo 'host xcatdb xcatadm 10.5.106.1/32 md5' >>/etc/postgresql/15/main/pg_hba.conf; systemctl reload postgresql@15-main"""
+ALBUM = APPLICATIONS["album"]
+# An upload counts if it has both its row and its file.
+UPLOADS = f"{{ {ALBUM.rows} | sort -u; ls {ALBUM.folder}; }} | sort | uniq -d | tr -cd '0-9\\n'"
 KINDS = {
     "service": Kind(
         "service",
@@ -46,6 +52,7 @@ KINDS = {
         f"{CURL} -o /dev/null -X POST http://{VIP}:8080/$1",
         f"""{CURL} http://{VIP}:8080/ | python3 -c 'import json, sys; print(*json.load(sys.stdin)["rows"])'""",
         "pgrep -f 'notes[.]py$'",
+        "notes",
     ),
     "postgres": Kind(
         "postgres",
@@ -68,6 +75,20 @@ KINDS = {
         f"{PSQL} 'table numbers'",
         f"{POSTMASTER} && systemctl show -p MainPID xcatd named isc-dhcp-server",
     ),
+    "application": Kind(
+        "postgres",
+        ("db1", "db2"),
+        (
+            f"""{ALBUM.configure}\n{ALBUM.first_use}; head -c {BALLAST} /dev/urandom >{ALBUM.folder}/ballast
+            {SQL} -c 'create table ballast as select generate_series(1, {BALLAST // 36})'
+            systemctl daemon-reload; systemctl start album; ip addr add {VIP}/8 dev eth0""",
+            f"{ALBUM.configure}; systemctl daemon-reload",
+        ),
+        f"{CURL} -o /dev/null -X POST http://{VIP}/$1",
+        "",
+        f"{POSTMASTER} && systemctl show -p MainPID album || pgrep -f 'album[.]py$'",
+        "album",
+    ),
 }
 
 
@@ -81,6 +102,9 @@ class Pair(Hosts):
         for station in ("station1", "station2"):
             site = run / station / "ssh.toml"
             site.write_text("\n[".join(part for part in site.read_text().split("\n[") if "db3" not in part))
+            if playbook == "application":
+                nodes = [part for part in site.read_text().split("\n[") if part.startswith("nodes")]
+                site.write_text("\n[".join([ALBUM.site.replace("\nport ", "\ncopy_every = 15\nport "), *nodes]))
         self.old = ControlHost(self.site, SECRETS, [released])
         self.old_elsewhere = ControlHost(run / "station2/ssh.toml", SECRETS, [released])
         self.acknowledged: dict[int, float] = {}
@@ -90,6 +114,14 @@ class Pair(Hosts):
         for node, script in zip(self.kind.nodes, self.kind.first_day):
             self.on(node, script)
         self.flush()
+        if self.playbook == "application":
+            code, _, said = converse(self.old, "setup", "all")
+            assert code == 0, said
+        else:
+            self.set_up_step_by_step()
+        until(lambda: self.old.attempt("status")[0] == 0, "the release finds the pair healthy")
+
+    def set_up_step_by_step(self) -> None:
         for node in self.kind.nodes if self.playbook == "xcat" else [" ".join(self.kind.nodes)]:
             self.old.hawiz("setup", *node.split(), "--yes")
         if self.playbook == "service":
@@ -99,7 +131,6 @@ class Pair(Hosts):
         if self.playbook == "postgres":
             typed = self.answers("clone/copy-the-primary-to-target", self.standby)
             self.old.hawiz("run", "clone", "--on", self.standby, "--yes", *typed)
-        until(lambda: self.old.attempt("status")[0] == 0, "the release finds the pair healthy")
 
     def write_for_ever(self) -> None:
         for number in range(1, 1 << 30):
@@ -118,7 +149,10 @@ class Pair(Hosts):
         """The times of the acknowledged writes that the service lacks now. They are reported once."""
         self.await_writes()
         due = set(self.acknowledged.copy())
-        found = subprocess.run(["sh", "-c", self.kind.read], capture_output=True, text=True, check=True).stdout
+        if self.playbook == "application":
+            found = self.on(self.active, UPLOADS)
+        else:
+            found = subprocess.run(["sh", "-c", self.kind.read], capture_output=True, text=True, check=True).stdout
         return [self.acknowledged.pop(number) for number in due - set(map(int, found.split()))]
 
     def has_moved(self) -> None:
@@ -132,12 +166,15 @@ class Pair(Hosts):
 
 
 @contextmanager
-def released_pair(playbook: str) -> Iterator[Pair]:
-    build = subprocess.run([ROOT / "tests/system/upgrades/build", RELEASE], stdout=subprocess.PIPE, text=True, check=True)
+def released_pair(playbook: str, release: str) -> Iterator[Pair]:
+    build = subprocess.run([ROOT / "tests/system/upgrades/build", release], stdout=subprocess.PIPE, text=True, check=True)
     with booted(KINDS[playbook].world) as run:
         hosts = Pair(run, playbook, build.stdout.strip())
-        assert hosts.old.hawiz("--version") != hosts.hawiz("--version"), "both builds have the same version"
-        if playbook == "postgres":
+        assert not Path(HAWIZ).samefile(hosts.old.program[0]), "the release is the build under test"
+        # c092caba has the version number of the builds that follow it.
+        if release != "c092caba":
+            assert hosts.old.hawiz("--version") != hosts.hawiz("--version"), "both builds have the same version"
+        if hosts.kind.world == "postgres":
             hosts.power("db3", "off")
         hosts.set_up_with_the_release()
         threading.Thread(target=hosts.write_for_ever, daemon=True).start()

@@ -1,12 +1,12 @@
 """Incidents. After each one the wizard restores service and redundancy, or names what a person must do.
 
-usage: python3 -m tests.system.wizard.cases service|postgres|xcat
+Its argument: service|postgres|xcat
 """
 
 import subprocess
 import sys
 
-from tests.support.story import VIP, play, until
+from tests.support.story import VIP, Story, until
 from tests.system.drills.systems import PSQL
 from tests.system.wizard.operator import agreement, follow, start, wizard
 from tests.system.wizard.sites import Site, site
@@ -196,20 +196,21 @@ OWN_CASES = {
     "postgres": [the_server_is_stopped_by_a_signal, the_service_does_not_start_again, the_standby_may_no_longer_replicate],
 }
 
-if __name__ == "__main__":
-    play(
-        site(sys.argv[1]),
-        [the_service_has_crashed, a_lock_is_stale, enter_alone_changes_nothing],
-        [
-            the_active_node_is_off_and_returns,
-            the_active_node_is_rebooted,
-            both_nodes_are_rebooted,
-            the_disk_of_the_active_node_is_full,
-            the_cable_of_the_active_node_is_pulled,
-            the_standby_is_dead_and_returns,
-            the_active_node_is_off_without_a_fence_device,
-            a_colleague_continues_a_run,
-            *OWN_CASES.get(sys.argv[1], []),
-            both_nodes_are_active,
-        ],
-    )
+STORY = Story(
+    site(sys.argv[1]),
+    [
+        the_service_has_crashed,
+        a_lock_is_stale,
+        enter_alone_changes_nothing,
+        the_active_node_is_off_and_returns,
+        the_active_node_is_rebooted,
+        both_nodes_are_rebooted,
+        the_disk_of_the_active_node_is_full,
+        the_cable_of_the_active_node_is_pulled,
+        the_standby_is_dead_and_returns,
+        the_active_node_is_off_without_a_fence_device,
+        a_colleague_continues_a_run,
+        *OWN_CASES.get(sys.argv[1], []),
+        both_nodes_are_active,
+    ],
+)

@@ -1,0 +1,34 @@
+"""An application that moves with its database."""
+
+
+import pytest
+
+from tests.support.cases import Script, campaign, cases, in_python
+
+
+@cases(in_python("postgres", "application_with_database.cases album"))
+def test_album(script: Script, case: str) -> None:
+    script.play(case)
+
+
+@pytest.mark.long
+@cases(in_python("postgres", "application_with_database.cases mediawiki"))
+def test_mediawiki(script: Script, case: str) -> None:
+    script.play(case)
+
+
+@pytest.mark.long
+@cases(in_python("mariadb", "application_with_database.cases wordpress"))
+def test_wordpress(script: Script, case: str) -> None:
+    script.play(case)
+
+
+@pytest.mark.long
+@cases(in_python("postgres", "application_with_database.proxy"))
+def test_behind_haproxy(script: Script, case: str) -> None:
+    script.play(case)
+
+
+@pytest.mark.long
+def test_random_faults() -> None:
+    campaign("postgres", "application_with_database.campaign album 50")
