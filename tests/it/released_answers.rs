@@ -1,6 +1,6 @@
 //! Answers files that were written for a release still answer every question of the shipped playbooks.
 //!
-//! Those of f96a6bc need no renewal. `released_state.rs` describes their folder.
+//! Those of f96a6bc and c092caba need no renewal. `released_state.rs` describes their folders.
 //!
 //! `tests/data/answers-6ea3ec7` has the example site file of each playbook and an answers file for each procedure, with the digests
 //! that this release computed. They are never written anew. `renew.txt` lists the answers that hawiz refuses today because the commands
@@ -11,6 +11,7 @@
 
 use crate::renew::run_suggested;
 use serde_json::Value;
+use std::iter::repeat;
 use std::path::{Path, PathBuf};
 use testkit::{TestCluster, golden};
 
@@ -28,8 +29,8 @@ fn command_of(answers: &str) -> &str {
     answers.lines().next().and_then(|line| line.strip_prefix("# answers for: hawiz ")).expect("it names its command")
 }
 
-/// Today's plan for the command in the first line of an answers file.
-fn plan(site: &Path, text: &str) -> Value {
+/// Today's plans for the command in the first line of an answers file: one for each system.
+fn plans(site: &Path, text: &str) -> Vec<Value> {
     // hawiz prints no plan for a file with an outdated digest, so the caller compares the digests.
     let mut answers: toml::Table = text.parse().expect("it is TOML");
     answers.retain(|key, _| !["plan", "digests"].contains(&key));
@@ -39,8 +40,9 @@ fn plan(site: &Path, text: &str) -> Value {
     let (site, file) = (site.display().to_string(), file.display().to_string());
     let mut args = vec!["plan", "--site", &site, "--answers", &file, "--format", "json"];
     args.extend(command_of(text).split(' '));
-    let mut printed: Value = serde_json::from_str(&folder.hawiz(&args).exits_with(0).out).expect("it is JSON");
-    printed["plan"].take()
+    let printed = folder.hawiz(&args).exits_with(0).out;
+    let documents = serde_json::Deserializer::from_str(&printed).into_iter::<Value>();
+    documents.map(|document| document.expect("it is JSON")["plan"].take()).collect()
 }
 
 /// Lists the digests that hawiz would refuse today. Fails if a question has no answer.
@@ -55,12 +57,17 @@ fn outdated(root: &Path, released_playbooks: usize, new_states: &[&str]) -> Stri
             let name = file.strip_prefix(root).expect("it is below").display().to_string();
             let text = std::fs::read_to_string(&file).expect("it is readable");
             let answers: toml::Table = text.parse().expect("it is TOML");
-            let entry = |table: &str, id: &str| answers.get(table)?.get(id)?.as_str();
-            let plan = plan(&site, &text);
-            if plan["digest"].as_str() != answers["plan"].as_str() {
+            let plans = plans(&site, &text);
+            // The file of an application has no digest of the whole.
+            if plans[0]["digest"].as_str() != answers.get("plan").and_then(|digest| digest.as_str()) {
                 renew += &format!("{name} plan\n");
             }
-            for stage in plan["stages"].as_array().expect("a plan has stages") {
+            let stages =
+                plans.iter().flat_map(|plan| repeat(plan).zip(plan["stages"].as_array().expect("a plan has stages")));
+            for (plan, stage) in stages {
+                let system =
+                    plan["identity"]["part"]["name"].as_str().map(|name| format!("{name}.")).unwrap_or_default();
+                let entry = |table: &str, id: &str| answers.get(table)?.get(format!("{system}{id}"))?.as_str();
                 let id = stage["id"].as_str().expect("a stage has an id");
                 if stage["gate"] != "open" && !(new_states.contains(&id) && stage["when"].is_object()) {
                     if entry("gates", id) != Some(stage["gate"]["type"].as_str().unwrap_or("yes")) {
@@ -93,9 +100,18 @@ fn they_answer_every_question_and_only_the_listed_digests_differ() {
 
 #[test]
 fn those_of_f96a6bc_need_no_renewal() {
-    let root = testkit::project().join("tests/data/released-f96a6bc");
+    need_no_renewal("f96a6bc", 8);
+}
+
+#[test]
+fn those_of_c092caba_need_no_renewal() {
+    need_no_renewal("c092caba", 9);
+}
+
+fn need_no_renewal(release: &str, folders: usize) {
+    let root = testkit::project().join(format!("tests/data/released-{release}"));
     // Their digests cover decisions, not commands, so hawiz itself compares them.
-    outdated(&root, 8, &[]);
+    outdated(&root, folders, &[]);
     let cluster = TestCluster::new("");
     let files = sorted(&root).into_iter().filter(|path| path.is_dir()).flat_map(|folder| sorted(&folder));
     for file in files.filter(|file| file.extension().is_some_and(|e| e == "toml") && !file.ends_with("hawiz.toml")) {

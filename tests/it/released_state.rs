@@ -1,13 +1,14 @@
-//! What the release f96a6bc has stored for each shipped playbook opens completely: plans, a stopped run, and node records.
+//! What the releases have stored for each shipped playbook opens completely: plans, a stopped run, and node records.
 //!
-//! `tests/data/released-f96a6bc/README.md` describes the files. `tests/system/upgrades` operates pairs that this release has set up.
+//! The `README.md` in each `tests/data/released-*` describes the files. `tests/system/upgrades` operates pairs that these
+//! releases have set up.
 
 use crate::released_answers::sorted;
 use hawiz_core::plan::Plan;
 use serde_json::Value;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use testkit::TestCluster;
 
 /// Stands for the playbook of a stored run, whose checks would need its servers.
@@ -17,11 +18,20 @@ inactive = [{ stage = "Inactive?", step = [{ name = "Off", check.sh = "true" }] 
 activate = [{ stage = "Start", step = [{ name = "On", check.sh = "true" }] }]
 "#;
 
-fn playbooks() -> Vec<PathBuf> {
-    let mut folders = sorted(&testkit::project().join("tests/data/released-f96a6bc"));
+fn stored_by(release: &str, count: usize) -> Vec<PathBuf> {
+    let mut folders = sorted(&testkit::project().join(format!("tests/data/released-{release}")));
     folders.retain(|path| path.is_dir());
-    assert_eq!(folders.len(), 8, "each playbook of the release has a folder");
+    assert_eq!(folders.len(), count, "each playbook of {release} has a folder");
     folders
+}
+
+/// c092caba has an application too.
+fn playbooks() -> Vec<PathBuf> {
+    [stored_by("f96a6bc", 8), stored_by("c092caba", 9)].concat()
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().expect("it is a list")
 }
 
 /// Each stored value is still there. Later versions may add fields.
@@ -64,10 +74,13 @@ fn each_plan_is_read_without_loss() {
     for file in playbooks().iter().flat_map(|playbook| sorted(&playbook.join("plans"))) {
         let (packed, mut text) = (std::fs::File::open(&file).expect("it is readable"), String::new());
         flate2::read::GzDecoder::new(packed).read_to_string(&mut text).expect("it is gzip");
-        let (stored, place) = (&values(&text)[0]["plan"], file.display().to_string());
-        let plan: Plan = serde_json::from_value(stored.clone()).unwrap_or_else(|error| panic!("{place}: {error}"));
-        assert!(!plan.stages.is_empty(), "{place}");
-        assert_kept(stored, &serde_json::to_value(&plan).expect("it is plain data"), &place);
+        let (documents, place) = (values(&text), file.display().to_string());
+        assert!(!items(&documents).is_empty(), "{place}");
+        for stored in items(&documents).iter().map(|document| &document["plan"]) {
+            let plan: Plan = serde_json::from_value(stored.clone()).unwrap_or_else(|error| panic!("{place}: {error}"));
+            assert!(!plan.stages.is_empty(), "{place}");
+            assert_kept(stored, &serde_json::to_value(&plan).expect("it is plain data"), &place);
+        }
     }
 }
 
@@ -80,7 +93,9 @@ fn each_run_is_listed_shown_and_reported_with_all_its_records() {
         assert_eq!(listed[0]["open"], true, "{}: the last run was killed", name(&playbook));
         assert_kept(&listed, &values(&hawiz(&["runs", "--output", "json"]).out), name(&playbook));
         for run in sorted(&cluster.dir.join("control-host/runs")).iter().filter(|path| path.is_dir()) {
-            let (stored, shown) = (read(&run.join("journal.jsonl")), hawiz(&["show", name(run), "--output", "json"]));
+            let mut show = vec!["show", name(run), "--output", "json"];
+            show.extend(name(run).split_once('.').into_iter().flat_map(|(_, system)| ["--only", system]));
+            let (stored, shown) = (read(&run.join("journal.jsonl")), hawiz(&show));
             let events = |records: &Value| -> Value {
                 records.as_array().into_iter().flatten().map(|record| record["event"].clone()).collect()
             };
@@ -90,22 +105,37 @@ fn each_run_is_listed_shown_and_reported_with_all_its_records() {
     }
 }
 
+/// The stored state folders, and the end of a site file whose nodes have them.
+fn nodes_of(cluster: &TestCluster) -> (Vec<PathBuf>, String) {
+    let mut nodes = sorted(&cluster.dir.join("nodes"));
+    nodes.extend(Some(cluster.dir.join("control-host/here")).filter(|_| nodes.is_empty()));
+    let tables = nodes.iter().enumerate().map(|(n, node)| {
+        let name = if name(node) == "here" { format!("node{n}") } else { name(node).into() };
+        format!("[nodes.{name}]\nvia = ['sh']\nstate = '{}'\n", node.display())
+    });
+    let alone = if nodes.len() == 1 { "peers = 'none'\n" } else { "" };
+    let text = format!("{alone}{}", tables.collect::<String>());
+    (nodes, text)
+}
+
+#[track_caller]
+fn assert_holds_the_locks(listed: &Value, nodes: &[PathBuf], status: &Value) {
+    let run = listed["run"].as_str().expect("a run has an id");
+    let holders = status["locks"].as_object().into_iter().flatten().filter_map(|(_, holder)| holder.as_str());
+    let locked = nodes.iter().filter(|node| node.join("lock").exists()).count();
+    assert!(locked > 0 && holders.filter(|h| h.contains(run)).count() == locked, "{run}: {status}");
+}
+
 #[test]
 fn another_control_host_finds_the_record_and_the_locks_on_the_nodes() {
     let mut records = 0;
-    for playbook in playbooks() {
+    for playbook in stored_by("f96a6bc", 8) {
         let cluster = unpacked(&playbook);
         let record = cluster.dir.join("printed/record.json");
         let record = record.exists().then(|| read(&record)[0].take());
         let system = record.as_ref().and_then(|record| record["system"].as_str()).unwrap_or(name(&playbook));
-        let mut nodes = sorted(&cluster.dir.join("nodes"));
-        nodes.extend(Some(cluster.dir.join("control-host/here")).filter(|_| nodes.is_empty()));
-        let tables = nodes.iter().enumerate().map(|(n, node)| {
-            let name = if name(node) == "here" { format!("node{n}") } else { name(node).into() };
-            format!("[nodes.{name}]\nvia = ['sh']\nstate = '{}'\n", node.display())
-        });
-        let alone = if nodes.len() == 1 { "peers = 'none'\n" } else { "" };
-        cluster.write_file("hawiz.toml", &format!("playbook = '{system}.toml'\n{alone}{}", tables.collect::<String>()));
+        let (nodes, tables) = nodes_of(&cluster);
+        cluster.write_file("hawiz.toml", &format!("playbook = '{system}.toml'\n{tables}"));
         cluster.write_file(&format!("{system}.toml"), PLAYBOOK);
 
         let said = cluster.hawiz(&["status", "--output", "json"]);
@@ -115,10 +145,55 @@ fn another_control_host_finds_the_record_and_the_locks_on_the_nodes() {
             assert_kept(record, &status["register"], system);
         }
         let listed = read(&cluster.dir.join("printed/runs.jsonl"));
-        let run = listed[0]["run"].as_str().expect("a run has an id");
-        let holders = status["locks"].as_object().into_iter().flatten().filter_map(|(_, holder)| holder.as_str());
-        let locked = nodes.iter().filter(|node| node.join("lock").exists()).count();
-        assert!(locked > 0 && holders.filter(|h| h.contains(run)).count() == locked, "{system}: {status}{}", said.err);
+        assert_holds_the_locks(&listed[0], &nodes, status);
     }
     assert_eq!(records, 5, "each playbook with one active node has a record");
+}
+
+/// A system without a name is known by what it owns, so this one needs its real playbook, and a network of its own.
+fn status_of_xcat(cluster: &TestCluster, tables: &str) -> Option<Value> {
+    if !Command::new("unshare").args(["-rn", "true"]).status().is_ok_and(|status| status.success()) {
+        testkit::skip("no network of one's own");
+        return None;
+    }
+    let tables =
+        tables.replace("mn1]", "mn1]\naddress = '10.5.106.70'").replace("mn2]", "mn2]\naddress = '10.5.106.5'");
+    cluster.write_file("hawiz.toml", &format!("playbook = 'xcat'\ninputs.vip = '10.5.106.7'\n{tables}"));
+    let mut apart = Command::new("unshare");
+    apart.args(["-rn", testkit::program(), "status", "--output", "json"]).stderr(Stdio::inherit());
+    let out = apart.current_dir(&cluster.dir).env_clear().envs(cluster.environment()).output();
+    Some(values(&String::from_utf8_lossy(&out.expect("it ran a moment ago").stdout))[0].take())
+}
+
+#[test]
+fn each_system_of_c092caba_finds_its_own_record_and_locks() {
+    let (mut systems, mut records) = (0, 0);
+    for folder in stored_by("c092caba", 9) {
+        let cluster = unpacked(&folder);
+        let ((nodes, tables), printed) = (nodes_of(&cluster), cluster.dir.join("printed/record.json"));
+        let printed = if printed.exists() { read(&printed) } else { values("") };
+        for listed in items(&read(&cluster.dir.join("printed/runs.jsonl"))).iter().filter(|run| run["open"] == true) {
+            let run = listed["run"].as_str().expect("a run has an id");
+            let plan = read(&cluster.dir.join(format!("control-host/runs/{run}/plan.json")));
+            let identity = &plan[0]["identity"];
+            let system = identity["record"].as_str().expect("a plan names its system");
+            let record = items(&printed).iter().find(|r| r["system"].as_str().is_some_and(|s| s.starts_with(system)));
+            systems += 1;
+            records += usize::from(record.is_some());
+            let status = if system == "xcat" {
+                let Some(status) = status_of_xcat(&cluster, &tables) else { continue };
+                status
+            } else {
+                let named = identity["name"].as_str().map(|name| format!("name = '{name}'\n")).unwrap_or_default();
+                cluster.write_file("hawiz.toml", &format!("playbook = '{system}.toml'\n{named}{tables}"));
+                cluster.write_file(&format!("{system}.toml"), PLAYBOOK);
+                values(&cluster.hawiz(&["status", "--output", "json"]).out)[0].take()
+            };
+            if let Some(record) = record {
+                assert_kept(record, &status["register"], system);
+            }
+            assert_holds_the_locks(listed, &nodes, &status);
+        }
+    }
+    assert_eq!((systems, records), (10, 7), "each system with one active node has a record");
 }

@@ -417,9 +417,11 @@ def the_stored_state_of_c092caba_outlives_the_upgrade(_: None) -> None:
             node.install()
             after = dict(line.split("=") for line in (node.store / "state").read_text().splitlines())
             assert before.items() <= after.items(), (before, after)
-            node.order("is", before["role"])
+            node.order("is", "standby", fails=before["role"] != "standby", says=f"its role is {before['role']}")
             if before["role"] == "standby":
-                node.order("describe", says=time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(int(before["began"]) // 1000)))
+                # The folders are not stored, so it must miss the files of the stored list.
+                said = node.order("describe", fails=True, says=f"{node.settings['folders']}/ballast")
+                assert time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(int(before["began"]) // 1000)) in said, said
 
 
 CASES = [
