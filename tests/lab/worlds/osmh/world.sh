@@ -9,7 +9,7 @@ lab_nodes='lb sta stb web1'
 lab_gateway=10.77.0.1/24
 
 address() { # node
-  case $1 in lb) echo 10.77.0.30/24 ;; sta) echo 10.77.0.31/24 ;; stb) echo 10.77.0.32/24 ;; web1) echo 10.77.0.41/24 ;; esac
+  case $1 in lb) echo 10.77.0.30/24 ;; sta) echo 10.77.0.31/24 ;; stb) echo 10.77.0.32/24 ;; stc) echo 10.77.0.33/24 ;; web1) echo 10.77.0.41/24 ;; esac
 }
 binds() { # run node
   case $2 in st?) echo "--bind=$1/volume:/volume" ;; esac
