@@ -1,0 +1,200 @@
+"""The lab's hosts with snapshots, and the faults that need no knowledge of their servers."""
+
+import ctypes
+import os
+import shutil
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+from unittest import mock
+
+from tests.support.story import CLONE_NEWNET, LAB, Hosts, booted, until
+
+DISK_SIZE = 4 << 30
+# What the worlds keep outside of the hosts' disks.
+SHARED_FOLDERS = ("share", "volume", "station1/state")
+POWER_OFF = signal.SIGRTMIN + 4
+# These change by themselves.
+VOLATILE = ("/var/log/", "/var/cache/", "/var/lib/systemd/", "/tmp/systemd-private", "/var/tmp/systemd-private")
+
+
+def call(*command: str | Path, text: str = "") -> str:
+    return subprocess.run(command, input=text, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def in_parallel(work: Callable[[str], object], nodes: Sequence[str]) -> None:
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(work, nodes))
+
+
+def within(seconds: float, condition: Callable[[], object]) -> bool:
+    """Waits for something that may never come. On a busy machine, up to three seconds count as one."""
+    slowdown = min(max(os.getloadavg()[0] / len(os.sched_getaffinity(0)), 1), 3)
+    end, pause = time.monotonic() + seconds * slowdown, 0.2
+    while not condition():
+        if (left := end - time.monotonic()) <= 0:
+            return False
+        time.sleep(min(pause, left))
+        pause = min(pause * 1.6, 6)
+    return True
+
+
+class Machines(Hosts):
+    def __init__(self, run: Path) -> None:
+        super().__init__(run)
+        self.names = (run / "nodes").read_text().split()
+        self.address = {name: (run / name / "address").read_text().split("/")[0] for name in self.names}
+        # A host without power is then unreachable after 0.6 s instead of 3 s.
+        for name, device in [("wire", "br0"), ("station1", "eth0"), *((name, "eth0") for name in self.names)]:
+            self.in_network(name, "sysctl", "-q", f"net.ipv4.neigh.{device}.retrans_time_ms=200")
+        # Thousands of logins would spend most of their time on these.
+        for name in self.names:
+            self.path(name, "/etc/ssh/sshd_config.d/contract.conf").write_text("UsePAM no\nKexAlgorithms curve25519-sha256\n")
+
+    @property
+    def has_systemd(self) -> bool:
+        return not (self.run / "no-systemd").exists()
+
+    def leave_systemd_out(self) -> None:
+        in_parallel(self.shut_down, self.names)
+        (self.run / "no-systemd").touch()
+        in_parallel(self.switch_on, self.names)
+
+    def in_network(self, name: str, *command: str, text: str = "") -> str:
+        return call("nsenter", f"--net=/run/netns/hzlab-{self.run.name}-{name}", *command, text=text)
+
+    def path(self, node: str, path: str) -> Path:
+        """A file of the node's disk, also while it is off."""
+        return self.run / node / "root" / path.lstrip("/")
+
+    def init(self, node: str) -> Path:
+        """The folder in /proc of its first process. Raises OSError if it is off."""
+        return Path("/proc", (self.run / node / "init").read_text().partition(" ")[0] or "0").resolve(strict=True)
+
+    def is_on(self, node: str) -> bool:
+        try:
+            return (self.init(node) / "root").exists()
+        except OSError:
+            return False
+
+    def has_address(self, node: str, address: str) -> bool:
+        try:
+            return f" {address} /32 host LOCAL" in " ".join((self.init(node) / "net/fib_trie").read_text().split())
+        except OSError:
+            return False
+
+    def forget_neighbours(self) -> None:
+        for name in ("wire", "station1", *self.names):
+            self.in_network(name, "ip", "neigh", "flush", "all")
+
+    def switch_on(self, node: str) -> None:
+        call("env", "HAWIZ_LAB_UNTIL=sshd", LAB / "power", self.run, node, "on")
+        if self.has_systemd:
+            self.inside(node, "timeout 20 systemctl is-system-running --wait")
+
+    def switch_off(self, node: str) -> None:
+        self.power(node, "off")
+        self.end_connections(node)
+        # The state must not depend on the age of these entries.
+        self.forget_neighbours()
+
+    def shut_down(self, node: str) -> None:
+        if self.has_systemd:
+            os.kill(int(self.init(node).name), POWER_OFF)
+            until(lambda: not self.is_on(node), f"{node} is off")
+        self.power(node, "off")
+
+    def end_connections(self, node: str) -> None:
+        """Those with the other hosts, on both sides, as after their time-outs."""
+        lines = self.in_network(node, "ss", "-Htn4").splitlines()
+        ends = [(own, other) for *_, own, other in map(str.split, lines) if own.split(":")[0] != other.split(":")[0]]
+        wanted = " or ".join(f"( src {a} dst {b} ) or ( src {b} dst {a} )" for a, b in ends)
+        for name in self.names if ends else ():
+            self.in_network(name, "ss", "-HKtn", wanted)
+
+    def reject(self, node: str, arriving: str, leaving: str = "") -> Callable[[], object]:
+        """Adds a firewall with these matches of nftables. Returns its removal."""
+        chains = "".join(
+            f"chain {hook} {{ type filter hook {hook} priority 0\n{device} lo accept\ntcp flags rst accept\n"
+            f"{match} ip protocol tcp reject with tcp reset\n{match} drop\n}}\n"
+            for hook, device, match in (("input", "iif", arriving), ("output", "oif", leaving))
+            if match
+        )
+        self.in_network(node, "nft", "-f", "-", text=f"table ip fault {{\n{chains}}}\n")
+        return lambda: self.in_network(node, "nft", "flush", "ruleset")
+
+    def refuse_ssh(self, node: str) -> Callable[[], object]:
+        return self.reject(node, f"ip daddr {self.address[node]} tcp dport 22")
+
+    def cut_off(self, node: str) -> Callable[[], object]:
+        """The control host and the client still reach it."""
+        network = self.address[node].rpartition(".")[0]
+        others = f"!= {{ {network}.1, {network}.201 }}"
+        repair = self.reject(node, f"ip saddr {others}", f"ip daddr {others}")
+        self.end_connections(node)
+        return repair
+
+    def resize_disk(self, node: str, size: int = DISK_SIZE) -> None:
+        call("mount", "-o", f"remount,size={size}", self.run / node / "disk")
+
+    def fill_disk(self, node: str) -> Callable[[], object]:
+        self.resize_disk(node, shutil.disk_usage(self.run / node / "disk").used + (32 << 20))
+        self.refuses(node, "cat /dev/zero >/var/log/filler", "No space left")
+        return lambda: self.resize_disk(node)
+
+    def files(self, node: str, except_below: Sequence[str]) -> dict[str, int]:
+        """A hash of each file and link that differs from the root file system which the hosts share."""
+        top, found = self.run / node / "disk/up", {}
+        for folder, folders, names in os.walk(top):
+            for file in (Path(folder, name) for name in folders + names):
+                path = f"/{file.relative_to(top)}"
+                try:
+                    if not path.startswith((*VOLATILE, *except_below)) and (file.is_symlink() or file.is_file()):
+                        found[path] = hash(file.readlink() if file.is_symlink() else file.read_bytes())
+                except FileNotFoundError:
+                    continue
+        return found
+
+    def copies(self, snapshot: str) -> list[tuple[Path, Path]]:
+        folders = [self.run / folder for folder in (*SHARED_FOLDERS, *(f"{name}/disk/up" for name in self.names))]
+        return [(folder, folder.with_suffix(f".{snapshot}")) for folder in folders if folder.exists()]
+
+    def save(self, snapshot: str) -> None:
+        """All hosts must be off."""
+        for folder, copy in self.copies(snapshot):
+            call("cp", "-a", folder, copy)
+
+    def restore(self, snapshot: str) -> None:
+        """Leaves all hosts off."""
+        in_parallel(lambda name: self.power(name, "off"), self.names)
+        layers = {}
+        for name in self.names:
+            options = call("findmnt", "-no", "OPTIONS", "-M", self.path(name, "/")).strip().split(",")
+            layers[name] = ",".join(option for option in options if "dir=" in option and "redirect" not in option)
+            call("umount", "-l", self.path(name, "/"))
+            self.in_network(name, "nft", "flush", "ruleset")
+            self.end_connections(name)
+            self.resize_disk(name)
+            shutil.rmtree(self.run / name / "disk/work")
+            (self.run / name / "disk/work").mkdir()
+        for folder, copy in self.copies(snapshot):
+            call("rm", "-rf", "--one-file-system", folder)
+            call("cp", "-a", copy, folder)
+        for name in self.names:
+            call("mount", "-t", "overlay", "overlay", "-o", layers[name], self.path(name, "/"))
+        self.forget_neighbours()
+
+
+@contextmanager
+def machines(world: str, names: Sequence[str]) -> Iterator[Machines]:
+    """This thread is in their network meanwhile."""
+    with open("/proc/thread-self/ns/net") as network, mock.patch.dict(os.environ, HAWIZ_LAB_FS="tmpfs"):
+        try:
+            with booted(world, nodes=names) as run:
+                yield Machines(run)
+        finally:
+            assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0

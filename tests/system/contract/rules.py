@@ -1,0 +1,172 @@
+"""The six rules of `docs/contract.md`, as functions of what was recorded and observed. They know no playbook."""
+
+import re
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field
+from pathlib import PurePath
+
+from tests.system.contract.records import INTENTS, INTERNAL, NOT_READY, USAGE, Json, Result, Run
+
+
+@dataclass(frozen=True, order=True)
+class Failure:
+    rule: int
+    kind: str
+    evidence: str = field(default="", compare=False)
+
+    def __str__(self) -> str:
+        return f"rule {self.rule}: {self.kind}"
+
+
+@dataclass
+class Observation:
+    is_served: bool
+    active: list[str]
+    # Acknowledged writes that the active node should have, and lacks.
+    missing: set[int] = field(default_factory=set)
+
+
+def printed_command(tried: Result) -> Iterator[Failure]:
+    if tried.code in (INTERNAL, USAGE):
+        yield Failure(1, f"`{tried.name}` is offered, and is a usage error", tried.text)
+
+
+def command_for_a_node(tried: Result) -> Iterator[Failure]:
+    """An entry of a menu that names a node. Its checks may refuse, but it must get as far as its plan."""
+    if tried.code == NOT_READY and not tried.documents:
+        yield Failure(1, f"`{tried.name}` is offered for a node, and ends without a plan", tried.text)
+
+
+def recommended_command(result: Result) -> Iterator[Failure]:
+    if not result.has_succeeded:
+        how = "fails" if result.has_changed else "is refused"
+        yield Failure(1, f"`{result.name}` is recommended, and {how}", f"exit {result.code}")
+
+
+def changes_of(plan: Json) -> dict[str, Json]:
+    steps = (step for stage in plan["stages"] for step in stage["steps"])
+    return {step["instance"]: step["what"]["change"] for step in steps if "change" in step["what"]}
+
+
+def short_form(plan: Json, step: str, of_undo: bool = False) -> object:
+    """The line that a screen has in place of the whole command."""
+    declared = None if of_undo else plan.get("short_forms", {}).get(step)
+    return declared or plan.get("short_commands", {}).get(step, [None, None])[of_undo]
+
+
+def scope_of(plan: Json) -> tuple[object, ...]:
+    return plan.get("identity", {}).get("name"), plan["procedure"], plan["target"]
+
+
+def dry_run(dry: Result, real: Result) -> Iterator[Failure]:
+    # A dry run cannot ask for an attestation.
+    has_attested = any(proof["proven"] == "attested" for run in real.runs for proof in run.of_type("proof-taken"))
+    if dry.code != 0 and real.has_succeeded and real.has_changed and not has_attested:
+        yield Failure(2, f"the dry run of `{real.name}` refuses, and the run succeeds", f"exit {dry.code}")
+    documents = {scope_of(document["plan"]): document for document in dry.documents if "plan" in document}
+    for run in real.runs if dry.code == 0 else []:
+        # A run that fails may undo its changes, which only the dry run of `rollback` shows.
+        for intent in run.of_type("undo-intent" if real.words[0] == "rollback" else "step-intent"):
+            if intent["step"] in changes_of(run.plan) and (what := difference(documents.get(scope_of(run.plan)), run, intent)):
+                yield Failure(2, f"the dry run of `{real.name}` {what}", intent["step"])
+
+
+def difference(document: Json | None, run: Run, intent: Json) -> str | None:
+    step, is_undo = intent["step"], intent["type"] == "undo-intent"
+    planned = changes_of(run.plan)[step]
+    sent = planned["undo"].get("run") if is_undo else planned["run"]
+    if not sent:
+        return None
+    if not document or step not in changes_of(document["plan"]):
+        return "lacks a command that is sent"
+    if any((look["step"], look["purpose"], look["answer"]) == (step, "before", "yes") for look in document["looks"]):
+        return "shows a change as done, and it is sent"
+    shown = changes_of(document["plan"])[step]["run"]["text"]
+    received = run.scripts.get(intent["node"]) if intent.get("claim") else None
+    if normalized(shown) != normalized(sent["text"]) or received and not any(normalized(shown) in normalized(script) for script in received):
+        return "shows another command than is sent"
+    if short_form(document["plan"], step) not in (None, short_form(run.plan, step, is_undo)):
+        return "shows the short form of another command"
+    return None
+
+
+def normalized(script: str) -> str:
+    """A command for another user arrives as the argument of a shell, and each drill draws a name for its sandbox."""
+    return re.sub(r"""['"\\\s]|\b[0-9a-f]{8}\b""", "", script)
+
+
+def ready_failover(result: Result, after: Observation) -> Iterator[Failure]:
+    if not result.has_succeeded:
+        yield Failure(3, f"`{result.name}` is ready, and does not succeed", f"exit {result.code}")
+        return
+    if not after.is_served:
+        yield Failure(3, f"`{result.name}` succeeds, and clients are not served")
+        return
+    for start in (event for run in result.runs for event in run.of_type("run-started")):
+        # Without a target, the cluster chooses.
+        if start["target"] and start["target"] not in after.active:
+            yield Failure(3, f"`{result.name}` ends on another node than it has named", f"{after.active}")
+        if start.get("from") in after.active:
+            yield Failure(3, f"`{result.name}` succeeds, and its source is still active")
+    if after.missing:
+        yield Failure(3, f"`{result.name}` succeeds, and loses writes that could be reached", f"{sorted(after.missing)}")
+
+
+def question_without_service(runs: list[Run]) -> Iterator[Failure]:
+    """A manual step and an unknown outcome follow the intent of their step. A gate and an attestation do not."""
+    for run in runs if any(run.of_type(*INTENTS) for run in runs) else []:
+        last = [event for event in run.events if event["type"] != "service-seen"][-1]
+        if last["type"] in ("gate-asked", "proof-taken"):
+            yield Failure(3, "`failover` asks during the outage", f"{last}")
+
+
+def status(code: int, is_served: bool, can_fail_over: bool) -> Iterator[Failure]:
+    if code == 0 and not is_served:
+        yield Failure(4, "`status` ends with 0, and clients are not served")
+    if code == 0 and not can_fail_over:
+        yield Failure(4, "`status` ends with 0, and the failover does not work")
+
+
+def healthy_site(result: Result) -> Iterator[Failure]:
+    if result.code != 0:
+        yield Failure(4, f"a healthy site does not pass `{result.name}`", f"exit {result.code}")
+
+
+def call_for_a_person(screen: str, faulty: Collection[str], could_serve: bool) -> Iterator[Failure]:
+    """`could_serve`: there is no service, although only the active node is lost."""
+    if not any(names(screen, node) for node in faulty):
+        yield Failure(5, "the wizard needs a person, and does not name the node", f"{sorted(faulty)}")
+    if could_serve:
+        yield Failure(5, "the wizard waits for a lost node that a healthy one could replace")
+
+
+def end_of_the_wizard(code: int, after: Observation, absent: Collection[str]) -> Iterator[Failure]:
+    """`absent`: the nodes that neither serve nor follow."""
+    if not after.is_served or absent:
+        how = "ends with 0" if code == 0 else "comes to a dead end"
+        yield Failure(5, f"the wizard {how} without {'redundancy' if after.is_served else 'service'}", f"{sorted(absent)}")
+    if after.missing:
+        yield Failure(5, "the recommendations lose writes that could be reached", f"{sorted(after.missing)}")
+
+
+def exclusion(has_seen_two_active: bool) -> Iterator[Failure]:
+    if has_seen_two_active:
+        yield Failure(5, "two nodes are active")
+
+
+def unchanged_site(result: Result, before: dict[str, set[str]], after: dict[str, set[str]]) -> Iterator[Failure]:
+    for part, former in before.items():
+        if former != after[part]:
+            yield Failure(6, f"`{result.name}` changes the {part}", f"{sorted(former ^ after[part])}")
+
+
+def removal(result: Result, left: Collection[str]) -> Iterator[Failure]:
+    """`left`: the files that differ from those before the set-up."""
+    folders = [path.rstrip(".") for path in re.findall(r"(?<![\w.])/[\w./@-]+", result.text)]
+    unnamed = [path for path in left if not names(result.text, PurePath(path).name) and not path.startswith(tuple(folders))]
+    if unnamed:
+        yield Failure(6, "`uninstall` leaves files that it does not name", f"{sorted(unnamed)[:20]}")
+
+
+def names(text: str, word: str) -> bool:
+    return bool(re.search(rf"(?<![\w-]){re.escape(word)}(?![\w-])", text))

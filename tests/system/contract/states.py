@@ -1,0 +1,107 @@
+"""Generates the states of a system, and the cases that are played in them."""
+
+import itertools
+import random
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from enum import Enum
+
+
+class Fault(Enum):
+    OFF = "off"
+    BOOTED = "booted"
+    NO_SSH = "no_ssh"
+    CUT_OFF = "cut_off"
+    STOPPED = "stopped"
+    FULL = "full"
+    BROKEN = "broken"
+    BEHIND = "behind"
+    DIVERGED = "diverged"
+    LOG_GONE = "log_gone"
+
+
+OF_POWER = (Fault.OFF, Fault.BOOTED)
+OF_A_NODE = (*OF_POWER, Fault.NO_SSH, Fault.CUT_OFF, Fault.STOPPED, Fault.FULL)
+OF_REPLICATION = (Fault.BROKEN, Fault.BEHIND, Fault.DIVERGED, Fault.LOG_GONE)
+# After a failover, `standby` is the former active node.
+ROLES = ("active", "standby", "third")
+# Besides `incident`, which is played in every state.
+TASKS = ("offers", "targets", "resume", "rollback", "drill", "uninstall")
+
+
+@dataclass(frozen=True)
+class State:
+    size: int
+    has_failed_over: bool = False
+    active: Fault | None = None
+    standby: Fault | None = None
+    third: Fault | None = None
+
+    @property
+    def faults(self) -> dict[str, Fault]:
+        """By role, in the order in which they occur. The active node is the last, so that a standby misses its writes."""
+        return {role: getattr(self, role) for role in reversed(ROLES) if getattr(self, role)}
+
+    @property
+    def has_lost_former_node(self) -> bool:
+        """The failover was an unplanned one, and its source has not rejoined."""
+        return self.has_failed_over and self.standby in OF_POWER
+
+    def __str__(self) -> str:
+        faults = "+".join(f"{role}.{fault.value}" for role, fault in self.faults.items())
+        return f"{self.size}-{'after' if self.has_failed_over else 'before'}-{faults or 'healthy'}"
+
+
+@dataclass(frozen=True)
+class Case:
+    state: State
+    task: str = "incident"
+
+    @property
+    def needs_boot(self) -> bool:
+        """Whether a node boots, or the boot guard is part of what is judged."""
+        return self.task in ("uninstall", "core") or any(fault in OF_POWER for fault in self.state.faults.values())
+
+    def __str__(self) -> str:
+        return f"{self.state}-{self.task}"
+
+
+@dataclass(frozen=True)
+class Space:
+    """The states that one kind of system can be in."""
+
+    sizes: Sequence[int] = (2, 3)
+    of_standby: Sequence[Fault] = (*OF_A_NODE, *OF_REPLICATION)
+    tasks: Sequence[str] = TASKS
+
+    def states(self, fault_count: int) -> Iterator[State]:
+        of_standby = (None, *self.of_standby)
+        for values in itertools.product(self.sizes, (False, True), (None, *OF_A_NODE), of_standby, of_standby):
+            state = State(*values)
+            # The third node is one more standby, so it differs from the second only in a pair of faults.
+            if len(state.faults) == fault_count and (not state.third or state.size > 2 and fault_count > 1):
+                yield state
+
+    def pairs(self, seed: str, count: int) -> list[State]:
+        """Two series that incident reports often have, and `count` others. A higher count only adds to them."""
+        size = min(self.sizes)
+        loss_after_a_defect = [State(size, False, Fault.OFF, fault) for fault in self.of_standby]
+        failure_before_the_rejoin = [State(size, True, fault, Fault.BOOTED) for fault in OF_A_NODE]
+        series = loss_after_a_defect + failure_before_the_rejoin
+        return series + shuffled([state for state in self.states(2) if state not in series], seed)[:count]
+
+    def core(self) -> Case:
+        return Case(State(min(self.sizes)), "core")
+
+    def cases(self, seed: str, pair_count: int) -> list[Case]:
+        singles = list(self.states(1))
+        cases = [self.core(), *map(Case, [*self.states(0), *singles, *self.pairs(seed, pair_count)])]
+        for task in self.tasks:
+            healthy = State(max(self.sizes) if task == "targets" else min(self.sizes))
+            cases += [Case(healthy, task), Case(shuffled(singles, f"{seed} {task}")[0], task)]
+        return cases
+
+
+def shuffled(states: list[State], seed: str) -> list[State]:
+    """A new kind of fault does not change the order of the other states."""
+    return sorted(states, key=lambda state: random.Random(f"{seed} {state}").random())

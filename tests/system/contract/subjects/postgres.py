@@ -1,0 +1,69 @@
+"""PostgreSQL with streaming replication."""
+
+import shlex
+from collections.abc import Callable
+
+import psycopg
+
+from tests.support.story import VIP
+from tests.system.contract.states import Fault
+from tests.system.contract.subjects.database import Database
+from tests.system.contract.subjects.subject import TIMEOUT, Repair
+
+PSQL = "cd /; runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -XAtq -v ON_ERROR_STOP=1 -d xcatdb"
+RELOAD = "select pg_reload_conf()"
+
+
+def query(address: str, statement: str, database: str = "xcatdb", user: str = "xcatadm") -> set[object]:
+    """Returns the first column. The lab's root file system has this database, with the table `written`."""
+    options = {"sslmode": "disable", "gssencmode": "disable", "connect_timeout": TIMEOUT, "keepalives_idle": 1}
+    options |= {"keepalives_interval": 1, "tcp_user_timeout": TIMEOUT * 1000}
+    with psycopg.connect(host=address, dbname=database, user=user, autocommit=True, **options) as connection:
+        return {row[0] for row in connection.execute(statement)}
+
+
+class Postgres(Database):
+    playbook = world = process = "postgres"
+    unit = "postgresql@15-main"
+    start_script = "pg_ctlcluster 15 main start"
+    stop_script = "pg_ctlcluster 15 main stop"
+    data_folders = ("/var/lib/postgresql/15/main/",)
+    errors = (*Database.errors, psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction)
+
+    def install(self) -> None:
+        self.start(self.nodes[0])
+
+    def write(self, number: int) -> None:
+        query(VIP, f"insert into written values ({number}) returning n")
+
+    def is_active(self, node: str) -> bool:
+        return query(self.hosts.address[node], "select pg_is_in_recovery()") == {False}
+
+    def data(self, node: str) -> set[int]:
+        return query(self.hosts.address[node], "select n from written")
+
+    def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
+        if fault is Fault.BROKEN:
+            former = self.hosts.on(node, psql("show primary_conninfo"))
+            self.hosts.on(node, psql(f"alter system set primary_conninfo = $${former} user=gone$$", RELOAD, "select pg_sleep(1)"))
+            return lambda: self.hosts.inside(node, psql(f"alter system set primary_conninfo = $${former}$$", RELOAD))
+        if fault is Fault.BEHIND:
+            self.hosts.on(node, psql("select pg_wal_replay_pause()"))
+            return lambda: self.hosts.inside(node, psql("select pg_wal_replay_resume()"))
+        if fault is Fault.DIVERGED:
+            self.hosts.on(node, psql("select pg_promote()", "insert into written values (-1)"))
+            self.stop(node)
+            self.hosts.on(node, f"runuser -u postgres touch {self.data_folders[0]}standby.signal")
+        else:
+            self.stop(node)
+            self.hosts.on(active, psql("alter system set max_slot_wal_keep_size = '16MB'", RELOAD))
+            for _ in range(3):
+                self.hosts.on(active, psql("select pg_switch_wal()"))
+                write()
+            self.hosts.on(active, psql("checkpoint", "alter system reset max_slot_wal_keep_size", RELOAD))
+        self.start(node)
+        return None
+
+
+def psql(*statements: str) -> str:
+    return PSQL + "".join(f" -c {shlex.quote(statement)}" for statement in statements)

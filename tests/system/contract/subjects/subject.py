@@ -1,0 +1,139 @@
+"""The adapter by which a playbook joins the contract: build, write, observe, break."""
+
+import http.client
+import json
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from typing import ClassVar
+
+from tests.support.story import VIP
+from tests.system.contract.console import Console
+from tests.system.contract.hosts import Machines, in_parallel
+from tests.system.contract.states import Fault, Space
+
+Repair = Callable[[], object]
+TIMEOUT = 5
+
+
+def request(method: str, address: str, port: int, path: str = "/") -> str:
+    with closing(http.client.HTTPConnection(address, port, timeout=TIMEOUT)) as connection:
+        connection.request(method, path)
+        answer = connection.getresponse()
+        if answer.status != 200:
+            raise ConnectionError(f"HTTP status {answer.status}")
+        return answer.read().decode()
+
+
+def toml_lines(values: dict[str, object]) -> str:
+    return "".join(f"{name} = {json.dumps(value)}\n" for name, value in values.items())
+
+
+class Subject(ABC):
+    playbook: str
+    world: str
+    # The hosts that can be active, and further ones.
+    names: Sequence[str]
+    other_hosts: Sequence[str] = ()
+    # The tables `[systems.NAME]` of an application.
+    systems: Sequence[str] = ()
+    inputs: ClassVar[dict[str, object]] = {"vip": VIP}
+    secrets: ClassVar[dict[str, str]] = {}
+    # Where clients connect.
+    address = VIP
+    unit: str
+    # The server changes these files by itself.
+    data_folders: Sequence[str] = ()
+    # What `write` and the methods that observe raise if a server does not answer.
+    errors: tuple[type[Exception], ...] = (OSError, http.client.HTTPException)
+    space = Space()
+
+    needs_systemd = True
+    is_exclusive = True
+    # The system replaces a lost node by itself.
+    elects = False
+    has_data = True
+    # An acknowledged write survives a power cut.
+    is_durable = True
+    # In seconds: until the system has noticed a fault, and until it has recovered if it ever will.
+    detection_time = 1
+    patience = 12
+
+    def __init__(self, hosts: Machines, console: Console, nodes: list[str]) -> None:
+        self.hosts, self.console, self.nodes = hosts, console, nodes
+
+    # Build
+
+    @staticmethod
+    def command_prefix(hosts: Machines) -> list[str]:
+        return []
+
+    def site_file(self) -> str:
+        return f'playbook = "{self.playbook}"\n[inputs]\n{toml_lines(self.inputs)}{self.node_tables()}'
+
+    def node_tables(self) -> str:
+        login = {"user": "root", "identity": str(self.hosts.station / "key")}
+        return "".join(
+            f"[nodes.{node}]\n{toml_lines({'address': address} | login | self.node_keys(node))}"
+            for node, address in self.hosts.address.items()
+        )
+
+    def node_keys(self, node: str) -> dict[str, object]:
+        return {}
+
+    def init_arguments(self) -> list[str]:
+        """Empty if `hawiz init` does not write such a site file."""
+        values = {name: " ".join(value) if isinstance(value, list) else value for name, value in self.inputs.items()}
+        nodes = [f"--node={node}=root@{self.hosts.address[node]}" for node in self.nodes]
+        return [self.playbook, *nodes, *(f"--set={name}={value}" for name, value in values.items())]
+
+    @abstractmethod
+    def install(self) -> None:
+        """Makes the system as it is before hawiz comes."""
+
+    def set_up(self) -> None:
+        self.console.must("setup", "all")
+
+    def readmit(self, node: str) -> None:
+        """What the playbook's page demands for the source of a planned failover."""
+
+    def shut_down(self, nodes: list[str]) -> None:
+        """Before a snapshot. The active node is the first one."""
+        self.hosts.shut_down(nodes[0])
+        in_parallel(self.hosts.shut_down, [*nodes[1:], *self.other_hosts])
+
+    def switch_on(self, node: str) -> None:
+        self.hosts.switch_on(node)
+
+    def start_up(self, nodes: list[str]) -> None:
+        """Starts what the boot of a snapshot does not start. The active node is the first one."""
+
+    # Write
+
+    @abstractmethod
+    def write(self, number: int) -> None:
+        """As a client. A system without data only gets a request."""
+
+    def replicate(self, active: list[str]) -> None:
+        """Starts a copy that would otherwise wait for its timer."""
+
+    # Observe
+
+    @abstractmethod
+    def is_active(self, node: str) -> bool: ...
+
+    def data(self, node: str) -> set[int]:
+        return set()
+
+    def follows(self, node: str, number: int) -> bool:
+        """Whether the node serves, or could take over with this write."""
+        return number in self.data(node)
+
+    # Break
+
+    def stop(self, node: str) -> None:
+        self.hosts.on(node, f"systemctl stop {self.unit}")
+
+    def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
+        """`write` adds a write that the healthy nodes get. Returns the repair, if a person can make it without a new copy."""
+        raise NotImplementedError(fault)

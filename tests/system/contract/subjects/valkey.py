@@ -1,0 +1,93 @@
+"""Redis, with the shipped playbook and with one that a user might write."""
+
+import shutil
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from tests.support.story import VIP
+from tests.system.contract.hosts import in_parallel
+from tests.system.contract.states import OF_A_NODE, TASKS, Fault, Space
+from tests.system.contract.subjects.database import PASSWORD, Database
+from tests.system.contract.subjects.subject import TIMEOUT, Repair
+
+
+class Valkey(Database):
+    playbook = world = "valkey"
+    unit = process = "redis-server"
+    start_script = """install -d -o redis /run/redis; runuser -u redis -- redis-server /etc/redis/redis.conf --daemonize yes
+        timeout 60 sh -c 'until redis-cli ping; do sleep 0.1; done'"""
+    stop_script = "pkill -x redis-server"
+    data_folders = ("/var/lib/redis/",)
+    errors = (OSError, redis.RedisError)
+    # A standby that lacks the backlog gets a full copy by itself.
+    space = Space(of_standby=(*OF_A_NODE, Fault.BROKEN, Fault.BEHIND, Fault.DIVERGED))
+    is_durable = False
+    password: str | None = PASSWORD
+
+    def send(self, host: str, *command: object) -> Any:
+        options = {"password": self.password, "socket_timeout": TIMEOUT, "retry": Retry(NoBackoff(), 0)}
+        with redis.Redis(self.hosts.address.get(host, host), **options) as server:
+            return server.execute_command(*command)
+
+    def install(self) -> None:
+        in_parallel(self.start, self.nodes)
+        self.hosts.on(self.nodes[0], "redis-cli sadd written 0; redis-cli save")
+
+    def write(self, number: int) -> None:
+        self.send(VIP, "SADD", "written", number)
+
+    def is_active(self, node: str) -> bool:
+        return self.send(node, "ROLE")[0] == b"master"
+
+    def data(self, node: str) -> set[int]:
+        return set(map(int, self.send(node, "SMEMBERS", "written")))
+
+    def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
+        def repair(*command: str) -> None:
+            with suppress(redis.ConnectionError):
+                self.send(node, *command)
+
+        if fault is Fault.BROKEN:
+            self.send(node, "CONFIG", "SET", "masterauth", "outdated")
+            self.send(node, "CLIENT", "KILL", "TYPE", "master")
+            return lambda: repair("CONFIG", "SET", "masterauth", self.password or "")
+        if fault is Fault.BEHIND:
+            self.send(node, "CLIENT", "PAUSE", 3_600_000, "WRITE")
+            return lambda: repair("CLIENT", "UNPAUSE")
+        self.send(node, "CONFIG", "SET", "replica-read-only", "no")
+        self.send(node, "SADD", "written", -1)
+        self.send(node, "CONFIG", "SET", "replica-read-only", "yes")
+        return None
+
+
+class Own(Valkey):
+    playbook = "own.toml"
+    needs_systemd = True
+    # The playbook has no procedure `uninstall`.
+    space = Space(of_standby=Valkey.space.of_standby, tasks=[task for task in TASKS if task != "uninstall"])
+    is_durable = True
+    password = None
+
+    def init_arguments(self) -> list[str]:
+        return []
+
+    def install(self) -> None:
+        shutil.copy(Path(__file__).with_name(self.playbook), self.console.folder)
+        self.hosts.on(self.nodes[0], f"ip addr add {VIP}/8 dev eth0")
+        for node in self.nodes:
+            self.hosts.on(node, "redis-cli config set protected-mode no appendonly yes appendfsync always")
+            if node != self.nodes[0]:
+                self.send(node, "REPLICAOF", VIP, 6379)
+            self.send(node, "CONFIG", "REWRITE")
+
+    def readmit(self, node: str) -> None:
+        self.console.must("run", "rejoin", "--on", node)
+
+    def start_up(self, nodes: list[str]) -> None:
+        self.console.must("activate", "--on", nodes[0])

@@ -1,0 +1,92 @@
+"""Plays each case, and compares the rules that it breaks with the list of known failures. See `docs/contract.md`."""
+
+import os
+import random
+from collections.abc import Iterator
+from contextlib import ExitStack, redirect_stdout
+from typing import NamedTuple
+
+import pytest
+
+from tests.support.needs import require_lab, require_programs
+from tests.system.contract import results
+from tests.system.contract.cases import SHIPPED, SUBJECTS, cases_of
+from tests.system.contract.rules import Failure
+from tests.system.contract.sites import Site, site
+from tests.system.contract.states import Case
+from tests.system.contract.tasks import TASKS
+from tests.system.contract.trial import Trial
+
+
+class Build(NamedTuple):
+    """The cases with the same build share a site."""
+
+    subject: str
+    size: int
+    has_systemd: bool
+    is_for_one_case: bool
+
+
+def build_of(subject: str, case: Case) -> Build:
+    return Build(subject, case.state.size, case.needs_boot or SUBJECTS[subject].needs_systemd, case.task == "core")
+
+
+class Sites(ExitStack):
+    """Keeps the site of the last case."""
+
+    build: Build | None = None
+
+    def get(self, build: Build) -> Site:
+        if build != self.build:
+            self.close()
+            self.site = self.enter_context(site(SUBJECTS[build.subject], *build[1:]))
+            self.build = build
+            self.callback(setattr, self, "build", None)
+        return self.site
+
+
+@pytest.fixture(scope="module")
+def sites() -> Iterator[Sites]:
+    with Sites() as kept:
+        yield kept
+
+
+def parameters() -> Iterator[object]:
+    everything = [(name, case) for name in SUBJECTS for case in sorted(cases_of(name), key=lambda case: build_of(name, case))]
+    # A second cluster of Pacemaker would take CI too long.
+    listed = [(name, case) for name in SUBJECTS if SUBJECTS[name].world != "aws" for case in results.known_failures(name)]
+    in_turn = random.Random(os.environ.get("HAWIZ_SAMPLE", "0")).choice(listed)
+    for name, case in everything:
+        marks = [pytest.mark.xdist_group("-".join([name, *(str(int(part)) for part in build_of(name, case)[1:])]))]
+        if case.task == "core" and name in SHIPPED:
+            marks.append(pytest.mark.core)
+        elif (name, str(case)) != in_turn:
+            marks.append(pytest.mark.long)
+        if SUBJECTS[name].world == "aws":
+            marks.append(pytest.mark.pacemaker)
+        yield pytest.param(name, case, id=f"{name}-{case}", marks=marks)
+
+
+def play(sites: Sites, subject: str, case: Case) -> set[Failure]:
+    transcript = results.result_file(subject, str(case), "log")
+    try:
+        with transcript.open("w") as file, redirect_stdout(file):
+            trial = Trial(sites.get(build_of(subject, case)), case.state)
+            TASKS[case.task](trial)
+            return trial.failures
+    finally:
+        print(transcript.read_text())
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize(("subject", "case"), list(parameters()))
+def test_contract(sites: Sites, subject: str, case: Case) -> None:
+    require_lab(SUBJECTS[subject].world)
+    require_programs("nft")
+    results.result_file(subject, str(case), "json").unlink(missing_ok=True)
+    found = play(sites, subject, case)
+    results.store(subject, str(case), found)
+    if differences := results.differences(found, results.known_failures(subject).get(str(case), set())):
+        pytest.fail("\n".join(differences), pytrace=False)
+    if found:
+        pytest.xfail("; ".join(map(str, sorted(found))))

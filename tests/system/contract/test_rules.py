@@ -1,0 +1,167 @@
+"""The contract's own parts, without hosts: each rule accepts a correct record and rejects a wrong one."""
+
+from copy import deepcopy
+
+import pytest
+
+from tests.support.story import ROOT
+from tests.system.contract import results, rules
+from tests.system.contract.cases import SHIPPED, SUBJECTS
+from tests.system.contract.observer import is_true_of_two
+from tests.system.contract.records import Result, Run, commands_in, documents_in
+from tests.system.contract.rules import Failure, Observation
+from tests.system.contract.states import Case, Fault, Space, State
+
+STEP = "activate/start/unit@b"
+START = {"type": "run-started", "from": "a", "target": "b"}
+INTENT = {"type": "step-intent", "step": STEP, "node": "b", "claim": {"attempt": 1}}
+
+
+def plan(run="start unit", short=("start", "stop")):
+    step = {"instance": STEP, "what": {"change": {"run": {"text": run}, "undo": {"run": {"text": "stop unit"}}}}}
+    return {"procedure": "failover", "target": "b", "stages": [{"steps": [step]}], "short_commands": {STEP: short}}
+
+
+def failover(code=0, events=(START, INTENT), received="hawiz_text() { start unit\n}"):
+    return Result(("failover", "--from", "a"), code, runs=[Run(plan(), list(events), {"b": [received]})])
+
+
+def dry(shown, looks=()):
+    return Result(("failover", "--dryrun"), 0, documents=[{"plan": shown, "looks": looks}])
+
+
+def kinds(failures):
+    return "; ".join(map(str, failures))
+
+
+def test_commands_are_found_where_hawiz_prints_them():
+    text = """hawiz status is no command here.
+      hint: if a is lost: hawiz failover --from a \\
+          --unplanned
+      hawiz check failover   # changes nothing
+    Then `hawiz run rejoin --on 'b c'`, or `hawiz activate --on NODE`.
+      hawiz cannot tell
+    The line is full, and the command at its end goes on below it: hawiz run
+      clone --on a"""
+    assert list(commands_in(Result(("status",), 4, text), ["status", "failover", "check", "run", "activate"])) == [
+        ("failover", "--from", "a", "--unplanned"),
+        ("check", "failover"),
+        ("run", "rejoin", "--on", "b c"),
+    ]
+    assert documents_in('== db\n{\n  "a": {}\n}\n{"b": 1}\n') == [{"a": {}}, {"b": 1}]
+
+
+def test_an_offered_command_may_refuse_and_a_recommended_one_may_not():
+    assert not kinds(rules.printed_command(failover(4)))
+    assert kinds(rules.printed_command(failover(2))) == "rule 1: `failover` is offered, and is a usage error"
+    assert not kinds(rules.command_for_a_node(Result(("failover",), 4, documents=[{"plan": plan()}])))
+    assert "without a plan" in kinds(rules.command_for_a_node(failover(4)))
+    assert not kinds(rules.recommended_command(failover()))
+    assert not kinds(rules.recommended_command(Result(("rollback",), 9)))
+    assert kinds(rules.recommended_command(failover(9))).endswith("fails")
+    assert kinds(rules.recommended_command(failover(4, [START]))).endswith("is refused")
+
+
+def test_a_dry_run_is_compared_with_the_plan_and_with_what_the_node_received():
+    assert not kinds(rules.dry_run(dry(plan()), failover()))
+    assert "lacks a command" in kinds(rules.dry_run(dry(plan() | {"stages": []}), failover()))
+    assert "another command" in kinds(rules.dry_run(dry(plan("restart unit")), failover()))
+    assert "another command" in kinds(rules.dry_run(dry(plan()), failover(received="reboot")))
+    assert "refuses" in kinds(rules.dry_run(Result(("failover", "--dryrun"), 5), failover()))
+    done = [{"step": STEP, "purpose": "before", "answer": "yes"}]
+    assert "as done" in kinds(rules.dry_run(dry(plan(), done), failover()))
+
+
+def test_the_dry_run_of_a_rollback_shows_the_undo():
+    rollback = Result(("rollback",), 9, runs=[Run(plan(), [INTENT | {"type": "undo-intent"}], {"b": ["stop unit"]})])
+    assert not kinds(rules.dry_run(dry(plan("stop unit", ("stop", None))), rollback))
+    assert "short form" in kinds(rules.dry_run(dry(plan("stop unit")), rollback))
+
+
+@pytest.mark.parametrize(
+    ("result", "after", "wanted"),
+    [
+        (failover(6), Observation(True, ["a"]), "does not succeed"),
+        (failover(), Observation(False, ["b"]), "not served"),
+        (failover(), Observation(True, ["c"]), "another node"),
+        (failover(), Observation(True, ["a", "b"]), "still active"),
+        (failover(), Observation(True, ["b"], {7}), "loses writes"),
+    ],
+)
+def test_a_ready_failover_is_judged_by_the_observer(result, after, wanted):
+    assert wanted in kinds(rules.ready_failover(result, after))
+
+
+def test_a_failover_ends_on_its_target_or_lets_the_cluster_choose():
+    assert not kinds(rules.ready_failover(failover(), Observation(True, ["b"])))
+    assert not kinds(rules.ready_failover(failover(events=[START | {"target": None}]), Observation(True, ["c"])))
+
+
+def test_no_gate_is_asked_during_the_outage():
+    gate = {"type": "gate-asked"}
+    assert not kinds(rules.question_without_service(failover(events=[START, gate]).runs))
+    assert not kinds(rules.question_without_service(failover().runs))
+    assert kinds(rules.question_without_service(failover(events=[INTENT, gate, {"type": "service-seen"}]).runs))
+
+
+def test_status_needs_service_and_a_failover():
+    assert not kinds([*rules.status(0, True, True), *rules.status(4, False, False)])
+    assert "not served" in kinds(rules.status(0, False, True))
+    assert "does not work" in kinds(rules.status(0, True, False))
+    assert not kinds(rules.healthy_site(Result(("status",), 0)))
+    assert "`check failover --strict`" in kinds(rules.healthy_site(Result(("check", "failover", "--strict"), 2)))
+
+
+def test_the_wizard_leads_to_redundancy_or_names_the_node():
+    assert not kinds(rules.end_of_the_wizard(0, Observation(True, ["b"]), []))
+    assert "ends with 0 without redundancy" in kinds(rules.end_of_the_wizard(0, Observation(True, ["b"]), ["a"]))
+    assert "dead end without service" in kinds(rules.end_of_the_wizard(4, Observation(False, []), ["a", "b"]))
+    assert "lose writes" in kinds(rules.end_of_the_wizard(0, Observation(True, ["b"], {7}), []))
+    assert not kinds(rules.call_for_a_person("bring db1 back", ["db1"], False))
+    assert "does not name" in kinds(rules.call_for_a_person("bring db12 back", ["db1"], False))
+    assert "could replace" in kinds(rules.call_for_a_person("bring db1 back", ["db1"], True))
+
+
+def test_a_failover_between_two_questions_is_no_second_active_node():
+    answers = iter([True, True, False])
+    assert not kinds(rules.exclusion(is_true_of_two(lambda _: next(answers), "ab")))
+    assert kinds(rules.exclusion(is_true_of_two(lambda node: node != "a", "abc"))) == "rule 5: two nodes are active"
+
+
+def test_a_drill_and_a_removal_leave_nothing_unnamed():
+    drill, site = Result(("drill", "--live"), 0), {"redundancy": {"a", "b"}}
+    assert not kinds(rules.unchanged_site(drill, site, deepcopy(site)))
+    assert "`drill --live` changes the redundancy" in kinds(rules.unchanged_site(drill, site, {"redundancy": {"a"}}))
+    removal = Result(("uninstall",), 0, "Left to do: the lines of pg_hba.conf, and /srv/kept-*.")
+    assert not kinds(rules.removal(removal, ["/etc/pg_hba.conf", "/srv/kept-1/file"]))
+    assert kinds(rules.removal(removal, ["/srv/other"]))
+
+
+def test_each_single_fault_is_crossed_with_roles_sizes_and_history():
+    singles = list(Space().states(1))
+    assert len(set(singles)) == (6 + 10) * 2 * 2
+    assert {Case(state) for state in singles} <= set(Space().cases("seed", 0))
+    assert str(Case(State(3, True, Fault.OFF, Fault.BEHIND))) == "3-after-standby.behind+active.off-incident"
+
+
+def test_more_pairs_begin_with_the_same_ones():
+    few, many = Space().pairs("seed", 4), Space().pairs("seed", 300)
+    assert many[: len(few)] == few != Space().pairs("another seed", 4)
+    assert len(set(many)) == len(few) + 296 and all(len(state.faults) == 2 for state in many)
+
+
+def test_a_new_failure_and_a_listed_one_that_is_gone_both_fail():
+    one, other = Failure(1, "one: kind"), Failure(5, "other")
+    listed = {"a": {one, other}, "b": {one}, "c": set()}
+    assert results.parse(results.render(listed)) == listed
+    assert not results.differences({Failure(1, "one: kind", "evidence")}, listed["b"])
+    assert len(results.differences({one}, listed["a"])) == len(results.differences({one}, listed["c"])) == 1
+
+
+def test_each_shipped_playbook_is_a_subject():
+    assert {file.stem for file in ROOT.glob("playbooks/*.toml") if "." not in file.stem} == set(SHIPPED)
+
+
+@pytest.mark.parametrize("subject", SUBJECTS)
+def test_a_list_has_only_cases_that_exist(subject):
+    assert set(results.known_failures(subject)) <= set(map(str, SUBJECTS[subject].space.cases(subject, 10_000)))
