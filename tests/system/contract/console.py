@@ -1,5 +1,6 @@
 """Runs hawiz on the control host, as a script or as an operator who agrees to each question."""
 
+import fcntl
 import functools
 import json
 import os
@@ -56,10 +57,12 @@ class Console:
             **{f"HAWIZ_SECRET_{name.upper()}": value for name, value in secrets.items()},
         }
 
-    def start(self, words: Words, folder: Path | None = None) -> subprocess.Popen[str]:
-        pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    def start(self, words: Words, folder: Path | None = None, output: int = subprocess.PIPE) -> subprocess.Popen[str]:
+        pipes = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": subprocess.PIPE}
         environment = os.environ | self.environment
-        return subprocess.Popen([*self.prefix, "hawiz", *words], cwd=folder or self.folder, env=environment, text=True, **pipes)
+        return subprocess.Popen(
+            [*self.prefix, "hawiz", *words], cwd=folder or self.folder, env=environment, text=True, **pipes
+        )
 
     def read(self, *words: str, folder: Path | None = None) -> Result:
         """Runs a command without a terminal and without answers."""
@@ -105,8 +108,12 @@ class Console:
 
     def kill_at(self, words: Words, is_last: Callable[[Json], bool]) -> bool:
         """Kills an unattended run after this event. Returns whether it came."""
-        with self.start((*words, "--yes", "--output", "json")) as process:
-            has_come = any(is_last(json.loads(line)["event"]) for line in process.stdout if line.startswith("{"))
+        # This pipe holds one write, so the run cannot get far ahead of a reader that is slow.
+        reader, writer = os.pipe2(os.O_DIRECT | os.O_CLOEXEC)
+        fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 1)
+        with open(reader) as events, self.start((*words, "--yes", "--output", "json"), output=writer) as process:
+            os.close(writer)
+            has_come = any(is_last(json.loads(line)["event"]) for line in events if line.startswith("{"))
             process.kill()
         log(f"hawiz {' '.join(words)}: exit {process.returncode}")
         return has_come
@@ -120,7 +127,9 @@ class Console:
             if lines := journal.read_bytes()[sizes.get(journal, 0) :].split(b"\n")[:-1]:
                 plan = json.loads(journal.with_name("plan.json").read_text())
                 events = [json.loads(line)["event"] for line in lines]
-                runs.append(Run(plan, events, {node: self.scripts(node, journal.parent.name) for node in self.hosts.names}))
+                runs.append(
+                    Run(plan, events, {node: self.scripts(node, journal.parent.name) for node in self.hosts.names})
+                )
         return runs
 
     def scripts(self, node: str, run: str) -> list[str]:

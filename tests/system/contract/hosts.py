@@ -53,7 +53,9 @@ class Machines(Hosts):
             self.in_network(name, "sysctl", "-q", f"net.ipv4.neigh.{device}.retrans_time_ms=200")
         # Thousands of logins would spend most of their time on these.
         for name in self.names:
-            self.path(name, "/etc/ssh/sshd_config.d/contract.conf").write_text("UsePAM no\nKexAlgorithms curve25519-sha256\n")
+            self.path(name, "/etc/ssh/sshd_config.d/contract.conf").write_text(
+                "UsePAM no\nKexAlgorithms curve25519-sha256\n"
+            )
 
     @property
     def has_systemd(self) -> bool:
@@ -137,6 +139,13 @@ class Machines(Hosts):
         repair = self.reject(node, f"ip saddr {others}", f"ip daddr {others}")
         self.end_connections(node)
         return repair
+
+    def stall(self, node: str, port: int) -> Callable[[], object]:
+        """Nothing arrives on its present connection to this port of another host."""
+        own = self.in_network(node, "ss", "-Htn4", f"dport :{port} and not dst 127.0.0.0/8").split()[-2].split(":")[1]
+        chain = f"chain input {{ type filter hook input priority 0; tcp dport {own} drop; }}"
+        self.in_network(node, "nft", f"table ip fault {{ {chain}; }}")
+        return lambda: (self.in_network(node, "nft", "flush", "ruleset"), self.end_connections(node))
 
     def resize_disk(self, node: str, size: int = DISK_SIZE) -> None:
         call("mount", "-o", f"remount,size={size}", self.run / node / "disk")

@@ -13,8 +13,8 @@ Words = tuple[str, ...]
 
 INTERNAL, USAGE, DECLINED, NOT_READY, STOPPED, DEGRADED, ROLLED_BACK = 1, 2, 3, 4, 6, 8, 9
 INTENTS = ("step-intent", "undo-intent")
-# A command stands in backquotes, or ends a clause after a colon or an indentation.
-COMMAND = re.compile(r"`hawiz ([^`]+)`|(?:: +|^ +)hawiz ([^`:\n]+?)(?= *[#;,()]|\.\s|\.?$)", re.MULTILINE)
+# A command stands in backquotes, or ends a clause after a colon or an indentation. One word in backquotes is a name.
+COMMAND = re.compile(r"`hawiz ([^` ]+ [^`]+)`|(?:: +|^ +)hawiz ([^`:\n]+?)(?= *[#;,()]|\.\s|\.?$)", re.MULTILINE)
 PLACEHOLDER = re.compile(r"\b[A-Z]{3,}\b|…")
 
 
@@ -65,10 +65,15 @@ def commands_in(result: Result, subcommands: Sequence[str]) -> Iterator[Words]:
     """Those that an operator could paste. The JSON has a command whole that the screen may have wrapped."""
     lines = re.sub(r" *\\\n\s*", " ", result.text).splitlines()
     texts = [
-        line + "…" * (bool(re.match(r" +(?!hawiz )\S", following)) and len(line) + len("".join(following.split()[:1])) > result.width - 6)
+        line
+        + "…"
+        * (
+            bool(re.match(r" +(?!hawiz )\S", following))
+            and len(line) + len("".join(following.split()[:1])) > result.width - 6
+        )
         for line, following in itertools.pairwise([*lines, ""])
     ]
-    texts += [f"`{advice['command']}`" for document in result.documents for advice in document.get("next", [])]
+    texts += [f"  {advice['command']}" for document in result.documents for advice in document.get("next", [])]
     for event in (event for run in result.runs for event in run.of_type("run-finished")):
         texts += [event.get("why", ""), *event["next"]]
     for quoted, last in COMMAND.findall("\n".join(texts)):

@@ -12,7 +12,11 @@ RULES = range(1, 7)
 
 def counts(failures: results.Failures) -> list[int]:
     rules = [{failure.rule for failure in found} for found in failures.values()]
-    return [len(rules), sum(not broken for broken in rules), *(sum(rule in broken for broken in rules) for rule in RULES)]
+    return [
+        len(rules),
+        sum(not broken for broken in rules),
+        *(sum(rule in broken for broken in rules) for rule in RULES),
+    ]
 
 
 def main() -> None:

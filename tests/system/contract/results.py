@@ -50,4 +50,6 @@ def store(subject: str, case: str, found: set[Failure]) -> None:
 
 
 def last_results(subject: str) -> Failures:
-    return {file.stem: {Failure(**it) for it in json.loads(file.read_text())} for file in RESULTS.glob(f"{subject}/*.json")}
+    return {
+        file.stem: {Failure(**it) for it in json.loads(file.read_text())} for file in RESULTS.glob(f"{subject}/*.json")
+    }

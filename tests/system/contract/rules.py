@@ -67,7 +67,9 @@ def dry_run(dry: Result, real: Result) -> Iterator[Failure]:
     for run in real.runs if dry.code == 0 else []:
         # A run that fails may undo its changes, which only the dry run of `rollback` shows.
         for intent in run.of_type("undo-intent" if real.words[0] == "rollback" else "step-intent"):
-            if intent["step"] in changes_of(run.plan) and (what := difference(documents.get(scope_of(run.plan)), run, intent)):
+            if intent["step"] in changes_of(run.plan) and (
+                what := difference(documents.get(scope_of(run.plan)), run, intent)
+            ):
                 yield Failure(2, f"the dry run of `{real.name}` {what}", intent["step"])
 
 
@@ -83,7 +85,11 @@ def difference(document: Json | None, run: Run, intent: Json) -> str | None:
         return "shows a change as done, and it is sent"
     shown = changes_of(document["plan"])[step]["run"]["text"]
     received = run.scripts.get(intent["node"]) if intent.get("claim") else None
-    if normalized(shown) != normalized(sent["text"]) or received and not any(normalized(shown) in normalized(script) for script in received):
+    if (
+        normalized(shown) != normalized(sent["text"])
+        or received
+        and not any(normalized(shown) in normalized(script) for script in received)
+    ):
         return "shows another command than is sent"
     if short_form(document["plan"], step) not in (None, short_form(run.plan, step, is_undo)):
         return "shows the short form of another command"
@@ -108,8 +114,11 @@ def ready_failover(result: Result, after: Observation) -> Iterator[Failure]:
             yield Failure(3, f"`{result.name}` ends on another node than it has named", f"{after.active}")
         if start.get("from") in after.active:
             yield Failure(3, f"`{result.name}` succeeds, and its source is still active")
-    if after.missing:
-        yield Failure(3, f"`{result.name}` succeeds, and loses writes that could be reached", f"{sorted(after.missing)}")
+    # An unplanned failover announces a loss. Rule 5 judges whether it was right to recommend it.
+    if after.missing and "--unplanned" not in result.words:
+        yield Failure(
+            3, f"`{result.name}` succeeds, and loses writes that could be reached", f"{sorted(after.missing)}"
+        )
 
 
 def question_without_service(runs: list[Run]) -> Iterator[Failure]:
@@ -144,7 +153,9 @@ def end_of_the_wizard(code: int, after: Observation, absent: Collection[str]) ->
     """`absent`: the nodes that neither serve nor follow."""
     if not after.is_served or absent:
         how = "ends with 0" if code == 0 else "comes to a dead end"
-        yield Failure(5, f"the wizard {how} without {'redundancy' if after.is_served else 'service'}", f"{sorted(absent)}")
+        yield Failure(
+            5, f"the wizard {how} without {'redundancy' if after.is_served else 'service'}", f"{sorted(absent)}"
+        )
     if after.missing:
         yield Failure(5, "the recommendations lose writes that could be reached", f"{sorted(after.missing)}")
 
@@ -163,7 +174,9 @@ def unchanged_site(result: Result, before: dict[str, set[str]], after: dict[str,
 def removal(result: Result, left: Collection[str]) -> Iterator[Failure]:
     """`left`: the files that differ from those before the set-up."""
     folders = [path.rstrip(".") for path in re.findall(r"(?<![\w.])/[\w./@-]+", result.text)]
-    unnamed = [path for path in left if not names(result.text, PurePath(path).name) and not path.startswith(tuple(folders))]
+    unnamed = [
+        path for path in left if not names(result.text, PurePath(path).name) and not path.startswith(tuple(folders))
+    ]
     if unnamed:
         yield Failure(6, "`uninstall` leaves files that it does not name", f"{sorted(unnamed)[:20]}")
 

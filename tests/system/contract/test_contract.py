@@ -13,7 +13,7 @@ from tests.system.contract import results
 from tests.system.contract.cases import SHIPPED, SUBJECTS, cases_of
 from tests.system.contract.rules import Failure
 from tests.system.contract.sites import Site, site
-from tests.system.contract.states import Case
+from tests.system.contract.states import Case, State
 from tests.system.contract.tasks import TASKS
 from tests.system.contract.trial import Trial
 
@@ -52,9 +52,13 @@ def sites() -> Iterator[Sites]:
 
 
 def parameters() -> Iterator[object]:
-    everything = [(name, case) for name in SUBJECTS for case in sorted(cases_of(name), key=lambda case: build_of(name, case))]
+    everything = [
+        (name, case) for name in SUBJECTS for case in sorted(cases_of(name), key=lambda case: build_of(name, case))
+    ]
     # A second cluster of Pacemaker would take CI too long.
-    listed = [(name, case) for name in SUBJECTS if SUBJECTS[name].world != "aws" for case in results.known_failures(name)]
+    listed = [
+        (name, case) for name in SUBJECTS if SUBJECTS[name].world != "aws" for case in results.known_failures(name)
+    ]
     in_turn = random.Random(os.environ.get("HAWIZ_SAMPLE", "0")).choice(listed)
     for name, case in everything:
         marks = [pytest.mark.xdist_group("-".join([name, *(str(int(part)) for part in build_of(name, case)[1:])]))]
@@ -90,3 +94,20 @@ def test_contract(sites: Sites, subject: str, case: Case) -> None:
         pytest.fail("\n".join(differences), pytrace=False)
     if found:
         pytest.xfail("; ".join(map(str, sorted(found))))
+
+
+def test_provoked_faults_are_noticed(sites: Sites) -> None:
+    """The lists do not show that these checks can fail."""
+    require_lab("valkey")
+    require_programs("nft")
+    trial = Trial(sites.get(Build("own", 2, has_systemd=True, is_for_one_case=False)), State(2))
+    source, target = trial.roles
+    (run,) = trial.execute((*trial.failover(), "--ask-each-stage")).runs
+    assert trial.failures == {Failure(3, "`failover` asks during the outage")}
+    assert any("follow no one" in script for script in run.scripts[target])
+    for second_start in ("redis-cli replicaof no one", f"ip addr add {trial.subject.address}/8 dev eth0"):
+        trial.enter_state()
+        with trial.observer.watching():
+            assert trial.observer.active_nodes() == [source] and not trial.observer.has_seen_two_active
+            trial.hosts.on(target, second_start)
+        assert trial.observer.has_seen_two_active

@@ -40,7 +40,7 @@ def test_commands_are_found_where_hawiz_prints_them():
           --unplanned
       hawiz check failover   # changes nothing
     Then `hawiz run rejoin --on 'b c'`, or `hawiz activate --on NODE`.
-      hawiz cannot tell
+      hawiz cannot tell; `hawiz activate` on that node helps
     The line is full, and the command at its end goes on below it: hawiz run
       clone --on a"""
     assert list(commands_in(Result(("status",), 4, text), ["status", "failover", "check", "run", "activate"])) == [

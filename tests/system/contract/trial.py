@@ -83,7 +83,11 @@ class Trial:
             return None
         if fault is Fault.STOPPED:
             return self.subject.stop(node)
-        of_hosts = {Fault.NO_SSH: self.hosts.refuse_ssh, Fault.CUT_OFF: self.hosts.cut_off, Fault.FULL: self.hosts.fill_disk}
+        of_hosts = {
+            Fault.NO_SSH: self.hosts.refuse_ssh,
+            Fault.CUT_OFF: self.hosts.cut_off,
+            Fault.FULL: self.hosts.fill_disk,
+        }
         if fault in of_hosts:
             return of_hosts[fault](node)
         return self.subject.break_replication(node, fault, self.roles[0], self.write_to_healthy_nodes)
@@ -144,7 +148,11 @@ class Trial:
         was_served = is_failover and self.observer.write()
 
         def before_answer(runs: list[Run]) -> None:
-            if was_served and (failures := list(rules.question_without_service(runs))) and not self.observer.is_served():
+            if (
+                was_served
+                and (failures := list(rules.question_without_service(runs)))
+                and not self.observer.is_served()
+            ):
                 self.judge(failures)
 
         with self.observer.watching():

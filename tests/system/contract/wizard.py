@@ -89,7 +89,16 @@ def wizard(console: Console) -> Iterator[Wizard]:
     try:
         started = Wizard(screen, console.folder / "relayed")
         assert started.is_at_top, "the wizard shows no menu"
-        call("nsenter", "-t", str(screen.pid), "--mount", "mount", "--bind", Path(__file__).with_name("relay"), Path(HAWIZ).resolve())
+        call(
+            "nsenter",
+            "-t",
+            str(screen.pid),
+            "--mount",
+            "mount",
+            "--bind",
+            Path(__file__).with_name("relay"),
+            Path(HAWIZ).resolve(),
+        )
         yield started
     finally:
         screen.kill()

@@ -16,7 +16,11 @@ class Aws(Subject):
     names = ("nodea", "nodeb", "nodec")
     address = "10.77.0.68"
     inputs: ClassVar = {"cluster": "lab", "region": "us-east-1", "vip": address, "distribution": "debian"}
-    secrets: ClassVar = {"hacluster_password": "sesame", "aws_access_key": "AKIAFENCE", "aws_secret_key": "fence-secret-of-aws"}
+    secrets: ClassVar = {
+        "hacluster_password": "sesame",
+        "aws_access_key": "AKIAFENCE",
+        "aws_secret_key": "fence-secret-of-aws",
+    }
     unit = "pacemaker"
     data_folders = ("/var/lib/pacemaker/", "/var/lib/corosync/", "/var/lib/pcsd/")
     # The playbook needs three nodes.
@@ -68,5 +72,7 @@ class Aws(Subject):
             return False
         cluster = ElementTree.fromstring(ended.stdout)
         wanted = (".//current_dc[@with_quorum='true']", f"nodes/node[@name='{node}'][@online='true'][@standby='false']")
-        is_settled = all(it.get("role") == "Started" and not it.get("pending") for it in cluster.iterfind("resources//resource"))
+        is_settled = all(
+            it.get("role") == "Started" and not it.get("pending") for it in cluster.iterfind("resources//resource")
+        )
         return is_settled and all(cluster.find(path) is not None for path in wanted)

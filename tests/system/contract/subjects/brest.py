@@ -56,10 +56,14 @@ class Brest(Subject):
 
     def set_up(self) -> None:
         self.console.must("run", "ssh-mesh", "--on", self.nodes[0])
-        self.hosts.on(self.nodes[0], f"printf '%s\\n' 3 eth0 {self.address} {' '.join(self.nodes)} | brestcloud-raft-configure")
+        self.hosts.on(
+            self.nodes[0], f"printf '%s\\n' 3 eth0 {self.address} {' '.join(self.nodes)} | brestcloud-raft-configure"
+        )
         # Each server waits longer than the one before it, so the result of an election is always the same.
         for number, node in enumerate(self.nodes):
-            settings = f"RAFT = [\n  ELECTION_TIMEOUT_MS = {5000 + 4000 * number},\n  LOG_RETENTION = {LOG_RETENTION}\n]"
+            settings = (
+                f"RAFT = [\n  ELECTION_TIMEOUT_MS = {5000 + 4000 * number},\n  LOG_RETENTION = {LOG_RETENTION}\n]"
+            )
             self.hosts.on(node, f"echo '{settings}' >>/etc/one/one.d/raft.conf")
         in_parallel(lambda node: self.hosts.on(node, f"systemctl restart {self.unit}"), self.nodes)
 

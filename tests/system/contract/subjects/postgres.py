@@ -45,7 +45,9 @@ class Postgres(Database):
     def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
         if fault is Fault.BROKEN:
             former = self.hosts.on(node, psql("show primary_conninfo"))
-            self.hosts.on(node, psql(f"alter system set primary_conninfo = $${former} user=gone$$", RELOAD, "select pg_sleep(1)"))
+            self.hosts.on(
+                node, psql(f"alter system set primary_conninfo = $${former} user=gone$$", RELOAD, "select pg_sleep(1)")
+            )
             return lambda: self.hosts.inside(node, psql(f"alter system set primary_conninfo = $${former}$$", RELOAD))
         if fault is Fault.BEHIND:
             self.hosts.on(node, psql("select pg_wal_replay_pause()"))

@@ -28,7 +28,14 @@ class Service(Subject):
     playbook = world = "service"
     names = ("web1", "web2", "web3")
     unit = "notes"
-    inputs: ClassVar = {"name": unit, "units": [unit], "folders": [FOLDER], "port": 8080, "vip": VIP, "copy_every": COPY_EVERY}
+    inputs: ClassVar = {
+        "name": unit,
+        "units": [unit],
+        "folders": [FOLDER],
+        "port": 8080,
+        "vip": VIP,
+        "copy_every": COPY_EVERY,
+    }
     data_folders = (f"{FOLDER}/",)
     # A copy needs no log.
     space = Space(of_standby=(*OF_A_NODE, Fault.BROKEN, Fault.BEHIND, Fault.DIVERGED))
@@ -53,6 +60,7 @@ class Service(Subject):
     def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
         if fault is Fault.BROKEN:
             self.hosts.on(node, f"sed -i '/copier/s/^/#/' {KEYS}; grep -q '^#' {KEYS}")
+            self.hosts.end_connections(node)
             return lambda: self.hosts.on(node, f"sed -i 's/^#//' {KEYS}")
         if fault is Fault.BEHIND:
             # The timer's unit then copies only to the other nodes.

@@ -49,17 +49,18 @@ class Valkey(Database):
         return set(map(int, self.send(node, "SMEMBERS", "written")))
 
     def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
-        def repair(*command: str) -> None:
+        def send_if_up(server: str, *command: str) -> None:
             with suppress(redis.ConnectionError):
-                self.send(node, *command)
+                self.send(server, *command)
 
         if fault is Fault.BROKEN:
             self.send(node, "CONFIG", "SET", "masterauth", "outdated")
             self.send(node, "CLIENT", "KILL", "TYPE", "master")
-            return lambda: repair("CONFIG", "SET", "masterauth", self.password or "")
+            return lambda: send_if_up(node, "CONFIG", "SET", "masterauth", self.password or "")
         if fault is Fault.BEHIND:
-            self.send(node, "CLIENT", "PAUSE", 3_600_000, "WRITE")
-            return lambda: repair("CLIENT", "UNPAUSE")
+            for server in filter(self.hosts.is_on, self.nodes):
+                send_if_up(server, "CONFIG", "SET", "repl-timeout", "3600")
+            return self.hosts.stall(node, 6379)
         self.send(node, "CONFIG", "SET", "replica-read-only", "no")
         self.send(node, "SADD", "written", -1)
         self.send(node, "CONFIG", "SET", "replica-read-only", "yes")

@@ -19,9 +19,16 @@ class Xcat(Subject):
     space = Space(of_standby=[fault for fault in OF_A_NODE if fault is not Fault.STOPPED])
     patience = 6
 
+    def init_arguments(self) -> list[str]:
+        # `init` does not ask for it.
+        return [word for word in super().init_arguments() if "db_dir" not in word]
+
     def install(self) -> None:
         # The document's rules for the database.
-        rules = "".join(f"host    all          all        {address}/32      md5\n" for address in (VIP, *self.hosts.address.values()))
+        rules = "".join(
+            f"host    all          all        {address}/32      md5\n"
+            for address in (VIP, *self.hosts.address.values())
+        )
         for node in self.nodes:
             self.hosts.on(node, f"printf '{rules}' >>/etc/postgresql/15/main/pg_hba.conf")
         self.hosts.on(self.nodes[0], XCAT_START)
