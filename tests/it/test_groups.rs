@@ -32,9 +32,11 @@ fn each_slow_test_waits_except_in_its_turns() {
     let mut due = 0;
     for (turn, key) in (0..16).flat_map(|turn| ["tests", "pytest"].map(|key| (format!("{turn:x}"), key))) {
         let waiting = sh(&format!("sh tests/select waiting {key} abcdef{turn}")).1;
+        let running = sh(&format!("sh tests/select due {key} abcdef{turn}")).1;
         for (own_turn, _, filter) in rows.iter().filter(|row| row.1 == key) {
             let is_due = rows.contains(&(&turn, key, filter));
             assert_ne!(waiting.contains(&format!("({filter})")), is_due, "turn {turn}: {filter}");
+            assert_eq!(running.contains(&format!("({filter})")), is_due, "turn {turn}: {filter}");
             due += usize::from(*own_turn == turn);
         }
     }
