@@ -80,7 +80,7 @@ fn trust() -> &'static ClientConfig {
         fs::create_dir_all(&dir).expect("the target folder is writable");
         for old in fs::read_dir(&dir).expect("just made").flatten() {
             let name = old.file_name().to_string_lossy().into_owned();
-            let pid = name.rsplit('-').next().unwrap_or_default();
+            let pid = name.trim_end_matches(".part").rsplit('-').next().unwrap_or_default();
             if !Path::new("/proc").join(pid).exists() {
                 let _ = fs::remove_file(old.path());
             }
