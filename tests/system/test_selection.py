@@ -22,6 +22,10 @@ def test_only_tests_without_servers_are_quick() -> None:
     assert files <= {"test_cases.py", "test_rules.py", "test_selection.py"}, "a new file needs a line in tests/groups"
 
 
+def test_the_turns_cover_each_quarter_of_the_rust_tests() -> None:
+    assert [select("quarter", f"abcdef{turn}9") for turn in "01234f"] == ["1", "2", "3", "4", "1", "4"]
+
+
 def test_each_turn_has_tests_of_its_own_and_none_of_the_contract() -> None:
     rows = [line.split(None, 2) for line in (ROOT / "tests/turns").read_text().splitlines()]
     parts = [part for row in rows if row[1:2] == ["pytest"] for part in row[2].split(" or ")]
