@@ -55,10 +55,9 @@ def parameters() -> Iterator[object]:
     everything = [
         (name, case) for name in SUBJECTS for case in sorted(cases_of(name), key=lambda case: build_of(name, case))
     ]
+    lists = {name: results.known_failures(name) for name in SUBJECTS}
     # A second cluster of Pacemaker would take CI too long.
-    listed = [
-        (name, case) for name in SUBJECTS if SUBJECTS[name].world != "aws" for case in results.known_failures(name)
-    ]
+    listed = [(name, case) for name in SUBJECTS if SUBJECTS[name].world != "aws" for case in lists[name]]
     in_turn = random.Random(os.environ.get("HAWIZ_SAMPLE", "0")).choice(listed)
     for name, case in everything:
         marks = [pytest.mark.xdist_group("-".join([name, *(str(int(part)) for part in build_of(name, case)[1:])]))]
@@ -66,6 +65,8 @@ def parameters() -> Iterator[object]:
             marks.append(pytest.mark.core)
         elif (name, str(case)) != in_turn:
             marks.append(pytest.mark.long)
+        if str(case) not in lists[name]:
+            marks.append(pytest.mark.unlisted)
         if SUBJECTS[name].world == "aws":
             marks.append(pytest.mark.pacemaker)
         yield pytest.param(name, case, id=f"{name}-{case}", marks=marks)
