@@ -75,7 +75,7 @@ class Console:
 
     def converse(self, words: Words, before_answer: Callable[[list[Run]], None] = lambda _: None) -> Result:
         """Runs a command on a terminal."""
-        sizes = {journal: journal.stat().st_size for journal in self.journals()}
+        sizes = self.journal_sizes()
         screen = Screen([*self.prefix, "hawiz", *words], self.folder, self.environment, COLUMNS)
         try:
             for _ in range(MAX_ANSWERS):
@@ -120,6 +120,9 @@ class Console:
 
     def journals(self) -> list[Path]:
         return sorted(self.folder.glob("state/runs/*/journal.jsonl"))
+
+    def journal_sizes(self) -> dict[Path, int]:
+        return {journal: journal.stat().st_size for journal in self.journals()}
 
     def runs_since(self, sizes: dict[Path, int]) -> list[Run]:
         runs = []

@@ -81,7 +81,7 @@ class Observer:
                 self.has_seen_two_active |= is_true_of_two(has, self.subject.nodes)
 
     @contextmanager
-    def watching(self) -> Iterator[None]:
+    def watching(self, may_write: Callable[[], bool] = lambda: True) -> Iterator[None]:
         """The client writes meanwhile."""
         end = threading.Event()
 
@@ -90,7 +90,7 @@ class Observer:
                 work()
 
         with ThreadPoolExecutor() as pool:
-            threads = [pool.submit(repeat, work) for work in (self.write, self.look)]
+            threads = [pool.submit(repeat, work) for work in (lambda: may_write() and self.write(), self.look)]
             try:
                 yield
             finally:

@@ -83,13 +83,12 @@ class Trial:
             return None
         if fault is Fault.STOPPED:
             return self.subject.stop(node)
-        of_hosts = {
-            Fault.NO_SSH: self.hosts.refuse_ssh,
-            Fault.CUT_OFF: self.hosts.cut_off,
-            Fault.FULL: self.hosts.fill_disk,
-        }
-        if fault in of_hosts:
-            return of_hosts[fault](node)
+        if fault is Fault.FULL:
+            return self.subject.fill_disk(node, self.observer.write)
+        if fault is Fault.NO_SSH:
+            return self.hosts.refuse_ssh(node)
+        if fault is Fault.CUT_OFF:
+            return self.hosts.cut_off(node)
         return self.subject.break_replication(node, fault, self.roles[0], self.write_to_healthy_nodes)
 
     def write_to_healthy_nodes(self) -> None:
@@ -155,7 +154,9 @@ class Trial:
             ):
                 self.judge(failures)
 
-        with self.observer.watching():
+        # hawiz chooses among equal standbys before its run begins. A write at that moment would make the choice random.
+        sizes = self.console.journal_sizes()
+        with self.observer.watching(may_write=lambda: self.console.journal_sizes() != sizes):
             result = self.console.converse(words, before_answer)
         self.judge(rules.exclusion(self.observer.has_seen_two_active))
         if dry:

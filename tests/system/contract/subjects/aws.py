@@ -5,7 +5,7 @@ from typing import ClassVar
 from xml.etree import ElementTree
 
 from tests.support.story import LAB, until
-from tests.system.contract.hosts import Machines, call, in_parallel
+from tests.system.contract.hosts import Machines, call, in_parallel, within
 from tests.system.contract.states import OF_A_NODE, Space
 from tests.system.contract.subjects.subject import TIMEOUT, Subject
 
@@ -56,6 +56,8 @@ class Aws(Subject):
         in_parallel(self.hosts.shut_down, nodes)
 
     def switch_on(self, node: str) -> None:
+        # A fencing that is still due would cut the power again at some point of the boot.
+        within(self.patience, lambda: not self.will_fence(node))
         instances = dict(line.split()[:2] for line in (self.hosts.run / "cloud/instances").read_text().splitlines())
         call(*self.console.prefix, "aws", "ec2", "start-instances", "--instance-ids", instances[node])
         until(lambda: self.hosts.is_on(node), f"{node} boots")
@@ -66,13 +68,23 @@ class Aws(Subject):
     def is_active(self, node: str) -> bool:
         return self.hosts.has_address(node, self.address)
 
-    def follows(self, node: str, number: int) -> bool:
+    def cluster_of(self, node: str) -> ElementTree.Element | None:
+        """The state of the cluster, if this node is part of one that has the quorum."""
         ended = self.hosts.enter(node, "crm_mon --one-shot --output-as=xml")
         if ended.returncode != 0:
-            return False
+            return None
         cluster = ElementTree.fromstring(ended.stdout)
-        wanted = (".//current_dc[@with_quorum='true']", f"nodes/node[@name='{node}'][@online='true'][@standby='false']")
+        return cluster if cluster.find(".//current_dc[@with_quorum='true']") is not None else None
+
+    def will_fence(self, lost: str) -> bool:
+        clusters = (cluster for cluster in map(self.cluster_of, self.nodes) if cluster is not None)
+        entries = (entry for cluster in clusters for entry in cluster.iterfind(f"nodes/node[@name='{lost}']"))
+        return any("true" in (entry.get("online"), entry.get("unclean")) for entry in entries)
+
+    def follows(self, node: str, number: int) -> bool:
+        if (cluster := self.cluster_of(node)) is None:
+            return False
         is_settled = all(
             it.get("role") == "Started" and not it.get("pending") for it in cluster.iterfind("resources//resource")
         )
-        return is_settled and all(cluster.find(path) is not None for path in wanted)
+        return is_settled and cluster.find(f"nodes/node[@name='{node}'][@online='true'][@standby='false']") is not None

@@ -1,5 +1,6 @@
 """MariaDB with replication by GTID."""
 
+import time
 from collections.abc import Callable
 
 import pymysql
@@ -9,6 +10,9 @@ from tests.system.contract.hosts import in_parallel
 from tests.system.contract.states import Fault
 from tests.system.contract.subjects.database import Database
 from tests.system.contract.subjects.subject import TIMEOUT, Repair
+
+# In seconds: the server repeats a write to a full disk at this interval.
+RETRY_INTERVAL = 60
 
 
 def query(address: str, statement: str) -> set[int]:
@@ -30,6 +34,7 @@ class MariaDB(Database):
     stop_script = sql("shutdown")
     data_folders = ("/var/lib/mysql/",)
     errors = (OSError, pymysql.MySQLError)
+    writes_per_page = 40
 
     def install(self) -> None:
         in_parallel(self.start, self.nodes)
@@ -44,6 +49,15 @@ class MariaDB(Database):
 
     def data(self, node: str) -> set[int]:
         return query(self.hosts.address[node], "select n from app.written")
+
+    def fill_disk(self, node: str, write: Callable[[], object]) -> Repair:
+        make_room = super().fill_disk(node, write)
+
+        def repair() -> None:
+            make_room()
+            time.sleep(RETRY_INTERVAL)
+
+        return repair
 
     def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
         if fault is Fault.BROKEN:

@@ -73,6 +73,7 @@ class Own(Valkey):
     # The playbook has no procedure `uninstall`.
     space = Space(of_standby=Valkey.space.of_standby, tasks=[task for task in TASKS if task != "uninstall"])
     is_durable = True
+    writes_per_page = 150
     password = None
 
     def init_arguments(self) -> list[str]:
