@@ -2,6 +2,7 @@
 
 import os
 import random
+import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, redirect_stdout
 from typing import NamedTuple
@@ -11,9 +12,11 @@ import pytest
 from tests.support.needs import require_lab, require_programs
 from tests.system.contract import results
 from tests.system.contract.cases import SHIPPED, SUBJECTS, cases_of
+from tests.system.contract.hosts import call, machines
 from tests.system.contract.rules import Failure
 from tests.system.contract.sites import Site, site
 from tests.system.contract.states import Case, State
+from tests.system.contract.subjects.aws import Aws
 from tests.system.contract.tasks import TASKS
 from tests.system.contract.trial import Trial
 
@@ -112,3 +115,11 @@ def test_provoked_faults_are_noticed(sites: Sites) -> None:
             assert trial.observer.active_nodes() == [source] and not trial.observer.has_seen_two_active
             trial.hosts.on(target, second_start)
         assert trial.observer.has_seen_two_active
+
+
+@pytest.mark.long
+def test_aws_answers_beside_an_unfinished_handshake() -> None:
+    """A host that loses its power can leave one."""
+    require_lab(Aws.world)
+    with machines(Aws.world, Aws.names[:1]) as hosts, socket.create_connection(("10.77.0.1", 443)):
+        assert "10.77.0.0/16" in call(*Aws.command_prefix(hosts), "aws", "ec2", "describe-vpcs")

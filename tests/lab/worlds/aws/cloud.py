@@ -31,6 +31,7 @@ from moto.ec2.models import ec2_backends, elastic_block_store, elastic_ip_addres
 from moto.ec2.responses import EC2Response
 from moto.ec2.responses.instances import InstanceResponse
 from moto.s3.models import s3_backends
+from werkzeug.serving import BaseWSGIServer
 
 run, fence_lab, address = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
 hosts = dict(pair.split("=") for pair in sys.argv[4].split(",") if pair)
@@ -401,5 +402,15 @@ def furnish():
     (cloud / "instances").write_text("")
 
 
+serve = BaseWSGIServer.serve_forever
+
+
+def serve_with_handshakes_in_threads(self: BaseWSGIServer) -> None:
+    # Otherwise a host that loses its power during a TLS handshake keeps the server from accepting any further connection.
+    self.socket.do_handshake_on_connect = False
+    serve(self)
+
+
+BaseWSGIServer.serve_forever = serve_with_handshakes_in_threads
 threading.Thread(target=furnish, daemon=True).start()
 moto.server.main(["-H", address, "-p", "443", "-c", str(cloud / "aws.pem"), "-k", str(cloud / "aws.key")])
