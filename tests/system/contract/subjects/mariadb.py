@@ -11,6 +11,8 @@ from tests.system.contract.states import Fault
 from tests.system.contract.subjects.database import Database
 from tests.system.contract.subjects.subject import TIMEOUT, Repair
 
+# So many writes fill the last page of a log. Only then does the server notice a full disk.
+WRITES_PER_PAGE = 40
 # In seconds: the server repeats a write to a full disk at this interval.
 RETRY_INTERVAL = 60
 
@@ -34,7 +36,6 @@ class MariaDB(Database):
     stop_script = sql("shutdown")
     data_folders = ("/var/lib/mysql/",)
     errors = (OSError, pymysql.MySQLError)
-    writes_per_page = 40
 
     def install(self) -> None:
         in_parallel(self.start, self.nodes)
@@ -52,6 +53,9 @@ class MariaDB(Database):
 
     def fill_disk(self, node: str, write: Callable[[], object]) -> Repair:
         make_room = super().fill_disk(node, write)
+        for _ in range(WRITES_PER_PAGE):
+            if not write():
+                break
 
         def repair() -> None:
             make_room()

@@ -58,8 +58,6 @@ class Subject(ABC):
     # In seconds: until the system has noticed a fault, and until it has recovered if it ever will.
     detection_time = 1
     patience = 12
-    # A server that appends to a log notices a full disk only after so many writes have filled the log's last page.
-    writes_per_page = 0
 
     def __init__(self, hosts: Machines, console: Console, nodes: list[str]) -> None:
         self.hosts, self.console, self.nodes = hosts, console, nodes
@@ -138,11 +136,7 @@ class Subject(ABC):
 
     def fill_disk(self, node: str, write: Callable[[], object]) -> Repair:
         """`write` returns whether the client's write was acknowledged."""
-        repair = self.hosts.fill_disk(node)
-        for _ in range(self.writes_per_page):
-            if not write():
-                break
-        return repair
+        return self.hosts.fill_disk(node)
 
     def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
         """`write` adds a write that the healthy nodes get. Returns the repair, if a person can make it without a new copy."""

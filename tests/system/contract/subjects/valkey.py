@@ -73,7 +73,6 @@ class Own(Valkey):
     # The playbook has no procedure `uninstall`.
     space = Space(of_standby=Valkey.space.of_standby, tasks=[task for task in TASKS if task != "uninstall"])
     is_durable = True
-    writes_per_page = 150
     password = None
 
     def init_arguments(self) -> list[str]:
@@ -93,3 +92,8 @@ class Own(Valkey):
 
     def start_up(self, nodes: list[str]) -> None:
         self.console.must("activate", "--on", nodes[0])
+
+    def fill_disk(self, node: str, write: Callable[[], object]) -> Repair:
+        # Without room in its log, the server would end at each write, and systemd would start it again.
+        self.hosts.on(node, 'for log in /var/lib/redis/appendonlydir/*.incr.aof; do fallocate -n -l 1M "$log"; done')
+        return super().fill_disk(node, write)
