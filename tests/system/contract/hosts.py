@@ -20,7 +20,7 @@ SHARED_FOLDERS = ("share", "volume", "station1/state")
 POWER_OFF = signal.SIGRTMIN + 4
 # These change by themselves.
 VOLATILE = ("/var/log/", "/var/cache/", "/var/lib/systemd/", "/tmp/systemd-private", "/var/tmp/systemd-private")
-# No subject needs these, and they take a third of the processor time of a boot.
+# No subject needs these, and each costs processor time at every boot.
 UNUSED_GENERATORS = (
     "cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run system-update veritysetup"
 )
