@@ -20,14 +20,6 @@ SHARED_FOLDERS = ("share", "volume", "station1/state")
 POWER_OFF = signal.SIGRTMIN + 4
 # These change by themselves.
 VOLATILE = ("/var/log/", "/var/cache/", "/var/lib/systemd/", "/tmp/systemd-private", "/var/tmp/systemd-private")
-# No subject needs these, and each costs processor time at every boot.
-UNUSED_GENERATORS = (
-    "cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run system-update veritysetup"
-)
-UNUSED_UNITS = """dev-hugepages.mount sys-fs-fuse-connections.mount sys-kernel-debug.mount sys-kernel-tracing.mount
-    modprobe@.service systemd-modules-load.service systemd-remount-fs.service systemd-sysusers.service
-    systemd-journal-flush.service systemd-logind.service systemd-tmpfiles-setup-dev.service systemd-tmpfiles-clean.timer
-    systemd-update-utmp.service systemd-update-utmp-runlevel.service systemd-user-sessions.service"""
 
 
 def call(*command: str | Path, text: str = "") -> str:
@@ -59,18 +51,6 @@ class Machines(Hosts):
         # A host without power is then unreachable after 0.6 s instead of 3 s.
         for name, device in [("wire", "br0"), ("station1", "eth0"), *((name, "eth0") for name in self.names)]:
             self.in_network(name, "sysctl", "-q", f"net.ipv4.neigh.{device}.retrans_time_ms=200")
-        for name in self.names:
-            self.shorten_boots_and_logins(name)
-
-    def shorten_boots_and_logins(self, node: str) -> None:
-        # Thousands of logins would spend most of their time on these.
-        settings = "UsePAM no\nKexAlgorithms curve25519-sha256\n"
-        self.path(node, "/etc/ssh/sshd_config.d/contract.conf").write_text(settings)
-        generators = [f"system-generators/systemd-{name}-generator" for name in UNUSED_GENERATORS.split()]
-        for file in (*generators, *(f"system/{unit}" for unit in UNUSED_UNITS.split())):
-            mask = self.path(node, f"/etc/systemd/{file}")
-            mask.parent.mkdir(exist_ok=True)
-            mask.symlink_to(os.devnull)
 
     @property
     def has_systemd(self) -> bool:

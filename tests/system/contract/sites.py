@@ -8,6 +8,7 @@ from tests.system.contract.hosts import in_parallel, machines, within
 from tests.system.contract.observer import Observer
 from tests.system.contract.records import USAGE, Words
 from tests.system.contract.subjects.subject import Subject
+from tests.system.contract.tuning import tune
 
 BEFORE, AFTER = "before", "after"
 
@@ -75,6 +76,7 @@ class Site:
 def site(kind: type[Subject], size: int, has_systemd: bool, is_for_one_case: bool) -> Iterator[Site]:
     nodes = list(kind.names[:size])
     with machines(kind.world, [*nodes, *kind.other_hosts]) as hosts:
+        in_parallel(lambda node: tune(hosts, node, kind.stopped_units), hosts.names)
         if not has_systemd:
             hosts.leave_systemd_out()
         yield Site(kind(hosts, Console(hosts, kind.secrets, kind.command_prefix(hosts)), nodes), is_for_one_case)

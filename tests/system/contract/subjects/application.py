@@ -5,12 +5,14 @@ from tests.system.application_with_database.applications import APPLICATIONS
 from tests.system.contract.subjects.postgres import Postgres, psql, query
 from tests.system.contract.subjects.service import COPY_EVERY, copy_now
 from tests.system.contract.subjects.subject import request
+from tests.system.contract.tuning import shorten_queries
 
 ALBUM = APPLICATIONS["album"]
 
 
 class Application(Postgres):
     systems = ("db", "album")
+    stopped_units = (ALBUM.unit,)
     data_folders = (*Postgres.data_folders, f"{ALBUM.folder}/")
     needs_systemd = True
     patience = 20
@@ -22,9 +24,11 @@ class Application(Postgres):
         return []
 
     def install(self) -> None:
-        observer = "echo 'host album album 10.5.106.1/32 trust' >>/etc/postgresql/15/main/pg_hba.conf"
+        # For the observer, and for the application, which logs in for each request.
+        login = "sed -i '1i host album album all trust' /etc/postgresql/15/main/pg_hba.conf"
         for node in self.nodes:
-            self.hosts.on(node, f"{ALBUM.configure}\n{observer}; systemctl daemon-reload")
+            shorten_queries(self.hosts, node)
+            self.hosts.on(node, f"{ALBUM.configure}\n{login}; systemctl daemon-reload")
         first = self.nodes[0]
         self.hosts.on(first, f"ip addr add {VIP}/8 dev eth0; systemctl start album\n{ALBUM.first_use}")
         self.hosts.on(first, psql("select pg_reload_conf()"))

@@ -28,6 +28,7 @@ class Service(Subject):
     playbook = world = "service"
     names = ("web1", "web2", "web3")
     unit = "notes"
+    stopped_units = (unit,)
     inputs: ClassVar = {
         "name": unit,
         "units": [unit],

@@ -42,6 +42,8 @@ class Subject(ABC):
     # Where clients connect.
     address = VIP
     unit: str
+    # hawiz often asks about these while they do not run.
+    stopped_units: Sequence[str] = ()
     # The server changes these files by itself.
     data_folders: Sequence[str] = ()
     # What `write` and the methods that observe raise if a server does not answer.

@@ -6,6 +6,7 @@ from tests.support.story import VIP
 from tests.system.contract.states import OF_A_NODE, Fault, Space
 from tests.system.contract.subjects.postgres import Postgres, query
 from tests.system.contract.subjects.subject import Subject
+from tests.system.contract.tuning import shorten_queries
 from tests.system.wizard.sites import XCAT_START
 
 
@@ -14,6 +15,7 @@ class Xcat(Subject):
     names = ("xcatmn1", "xcatmn2", "xcatmn3")
     inputs: ClassVar = {"vip": VIP, "db_dir": "/var/lib/postgresql"}
     unit = "xcatd"
+    stopped_units = (unit, "postgresql", "named", "dhcpd", "ntpd", "conserver", "goconserver", "apache2")
     errors = Postgres.errors
     # A standby runs no server, and has no data of its own.
     space = Space(of_standby=[fault for fault in OF_A_NODE if fault is not Fault.STOPPED])
@@ -30,6 +32,7 @@ class Xcat(Subject):
             for address in (VIP, *self.hosts.address.values())
         )
         for node in self.nodes:
+            shorten_queries(self.hosts, node)
             self.hosts.on(node, f"printf '{rules}' >>/etc/postgresql/15/main/pg_hba.conf")
         self.hosts.on(self.nodes[0], XCAT_START)
 
