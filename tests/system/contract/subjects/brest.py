@@ -11,6 +11,8 @@ from tests.system.contract.states import OF_A_NODE, Fault, Space
 from tests.system.contract.subjects.subject import TIMEOUT, Repair, Subject
 
 LOG_RETENTION = 1000
+# For `log_gone`. A server with another fault must not miss as many writes of the client.
+SHORT_RETENTION = 40
 CANNOT_APPLY = "/var/lib/one/cannot-apply"
 
 
@@ -85,8 +87,8 @@ class Brest(Subject):
             return lambda: self.hosts.on(node, f"rm -f {CANNOT_APPLY}")
         self.stop(node)
         for other in self.nodes:
-            self.hosts.on(other, "sed -i 's/LOG_RETENTION = .*/LOG_RETENTION = 5/' /etc/one/one.d/raft.conf")
-        for _ in range(7):
+            self.hosts.on(other, f"sed -i '/LOG_RETENTION =/s/=.*/= {SHORT_RETENTION}/' /etc/one/one.d/raft.conf")
+        for _ in range(SHORT_RETENTION + 2):
             write()
         self.hosts.on(node, f"systemctl start {self.unit}")
         return None
