@@ -9,6 +9,7 @@ use anyhow::Context;
 use clap::FromArgMatches;
 use clap_complete::env::Shells;
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate, Shell};
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Problems};
 use hawiz_journal::journal;
 use std::ffi::OsString;
@@ -89,7 +90,7 @@ fn nodes(common: &GlobalArgs) -> Option<Vec<String>> {
 fn procedures(common: &GlobalArgs) -> Option<Vec<String>> {
     let playbook = load::playbook_in_use(common)?;
     let mut names: Vec<String> = playbook.procedures.iter().map(|(name, _)| name.value.clone()).collect();
-    let has_default = playbook.procedure("activate").is_some() && playbook.procedure("failover").is_none();
+    let has_default = playbook.has(Procedure::Activate) && playbook.procedure(Procedure::Failover).is_none();
     names.extend(has_default.then(|| "failover".into()));
     Some(names)
 }

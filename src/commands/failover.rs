@@ -15,7 +15,7 @@ use crate::runner::{LIVENESS_TIMEOUT, fencing, readiness};
 use crate::ui::OutputFormat;
 use crate::ui::layout::without_numbers;
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::Identity;
+use hawiz_core::plan::{Identity, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::neighbours::active_on;
 use hawiz_core::records::redundancy::MemberState;
@@ -113,7 +113,7 @@ fn show_standbys(
     lost: Option<String>,
     prefix: &str,
 ) -> Result<(), Fatal> {
-    let mut plan = files.make_plan("status", None, None)?;
+    let mut plan = files.make_plan(Procedure::Status, None, None)?;
     plan.stages.clear();
     for proofs in [&mut plan.proof, &mut plan.standby] {
         proofs.retain(|proof| Some(&proof.node) != lost.as_ref());

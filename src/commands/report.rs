@@ -118,7 +118,7 @@ fn of_period(common: &GlobalArgs, since: DateTime<Utc>, until: DateTime<Utc>) ->
         // A journal without an end may have lost the records of its changes.
         let may_have_moved = run.procedure == Procedure::Failover && (!run.nodes.is_empty() || run.verdict.is_none());
         let is_drill =
-            run.procedure.as_str() == "drill" && !matches!(run.verdict, Some(Verdict::Declined | Verdict::Dry));
+            run.procedure == Procedure::Drill && !matches!(run.verdict, Some(Verdict::Declined | Verdict::Dry));
         (may_have_moved || is_drill && run.nodes.is_empty() || run.problem.is_some())
             && parse_time(&run.started).is_some_and(|time| (since..=until).contains(&time))
     });

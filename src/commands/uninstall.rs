@@ -11,6 +11,7 @@ use crate::runner::readiness::{self, read_only_fleet};
 use crate::runner::series::{Runs, each_system, has_ended_well};
 use crate::runner::situation::present;
 use hawiz_control::Situation;
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 
@@ -18,7 +19,7 @@ const PROCEDURE: &str = "uninstall";
 
 pub(super) fn run(common: &GlobalArgs, named: &[String], args: &RunArgs) -> CommandResult {
     let (runs, mut files) = (Runs::new(common)?, load::files(common, &args.set)?);
-    let loaded = files.load_plan("status", None, None)?;
+    let loaded = files.load_plan(Procedure::Status, None, None)?;
     let all = &loaded.plan.all;
     let mut nodes = if named.is_empty() || named == ["all"] { all.clone() } else { named.to_vec() };
     let has_procedure = files.playbook.procedure(PROCEDURE).is_some();

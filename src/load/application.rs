@@ -6,7 +6,6 @@ use super::{answers, parse_set_flags, playbook, read_trusted, site, site_file, w
 use crate::cli::{GlobalArgs, InputArgs};
 use hawiz_core::problem::{Exit, Fatal, Problem, Problems, did_you_mean};
 use hawiz_core::shell::Value;
-use hawiz_core::suggestion;
 use hawiz_playbook::playbook::Playbook;
 use hawiz_playbook::site::{AnswersFile, Site, name_in};
 
@@ -29,7 +28,6 @@ pub(crate) struct System {
 impl System {
     /// Begins its turn. Returns the flags that select it.
     pub fn turn(&self) -> &GlobalArgs {
-        suggestion::set_system(Some(&self.name));
         &self.common
     }
 
@@ -59,7 +57,7 @@ impl Application {
             let common = GlobalArgs { only, outermost, ..common.clone() };
             let own = select(&common, whole.clone())?;
             let playbook = playbook(&common, &own, file, &mut Problems::default(), &mut Vec::new())?.0;
-            if playbook.as_ref().is_some_and(|playbook| playbook.whole && playbook.procedure("inactive").is_none()) {
+            if playbook.as_ref().is_some_and(|playbook| playbook.whole && !playbook.is_exclusive()) {
                 let problem =
                     Problem::new("a system of an application has one active node, and this playbook has no `inactive`");
                 let problem = problem.at(system.playbook.span.clone()).hint("give it a site file of its own");

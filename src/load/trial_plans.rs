@@ -99,9 +99,9 @@ pub fn plan_every_procedure(
 fn plan_failovers(site: &Site, playbook: &Playbook, files: FileIndexes, collector: &mut ProblemCollector) -> usize {
     let mut nodes = site.nodes.iter().map(|(name, _)| name.value.clone());
     let (Some(from), Some(to)) = (nodes.next(), nodes.next()) else { return 0 };
-    let has = |procedure: &str| playbook.procedure(procedure).is_some();
-    let has_default_failover = has("alive") && has("activate") && has("deactivate");
-    if !(has_default_failover || has("failover")) {
+    let has = |procedure: Procedure| playbook.has(procedure);
+    let has_default_failover = has(Procedure::Alive) && has(Procedure::Activate) && has(Procedure::Deactivate);
+    if !(has_default_failover || has(Procedure::Failover)) {
         return 0;
     }
     let mut plannable = true;

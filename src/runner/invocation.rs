@@ -33,13 +33,15 @@ pub fn from_args(common: &GlobalArgs) -> Invocation {
     let shorten = Box::new(shorten);
     if let Some(program) = common.invocation.clone() {
         // `hawiz demo` finds site and records itself.
-        return Invocation { program, site: String::new(), playbook: String::new(), records: String::new(), shorten };
+        let (site, only, playbook, records) = Default::default();
+        return Invocation { program, site, only, playbook, records, shorten };
     }
     // An absolute path is what scripts and services use; the operator who reads their log has a shell.
     let is_relative = std::env::args_os().next().is_some_and(|typed| Path::new(&typed).is_relative());
     Invocation {
         program: if is_relative { program() } else { "hawiz".into() },
-        site: path("--site", common.site.as_deref()) + &path("--only", common.only.as_deref().map(Path::new)),
+        site: path("--site", common.site.as_deref()),
+        only: path("--only", common.only.as_deref().map(Path::new)),
         playbook: playbook.unwrap_or_default(),
         records: path("--state-dir", common.state_dir.as_deref()),
         shorten,

@@ -117,8 +117,11 @@ pub(crate) fn print_list<'t>(common: &GlobalArgs, title: &str, items: impl IntoI
 
 /// Prints the obstacles of all nodes. Returns whether there is one.
 pub(crate) fn print_obstacles(common: &GlobalArgs, previews: &[Preview]) -> bool {
-    let title =
-        hawiz_core::suggestion::current_system().map_or("Obstacles:".into(), |name| format!("Obstacles of {name}:"));
+    let title = common
+        .outermost
+        .as_ref()
+        .and(common.only.as_ref())
+        .map_or("Obstacles:".into(), |name| format!("Obstacles of {name}:"));
     print_list(common, &title, previews.iter().flat_map(|preview| &preview.obstacles));
     previews.iter().any(|preview| !preview.obstacles.is_empty())
 }

@@ -120,7 +120,7 @@ pub fn make_plan(
     attest: &[String],
 ) -> Result<PlanWithFleet, Fatal> {
     let mut roles = requested_roles(roles, inputs)?;
-    let is_exclusive = files.playbook.procedure("inactive").is_some();
+    let is_exclusive = files.playbook.is_exclusive();
     let mut fleet = None;
     if contact.nodes && is_exclusive && roles::needs_nodes(files, &roles) {
         let plan = files.make_plan(Procedure::Failover, None, None)?;
@@ -142,7 +142,7 @@ pub fn attested_off(
     attest: &[String],
     contact: &Contact,
 ) -> Result<Vec<String>, Fatal> {
-    if attest.is_empty() || files.playbook.procedure("inactive").is_none() {
+    if attest.is_empty() || !files.playbook.is_exclusive() {
         return Ok(attest.to_vec());
     }
     let plan = files.make_plan(procedure.clone(), target.cloned(), roles.cloned())?;

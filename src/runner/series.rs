@@ -73,7 +73,6 @@ pub(crate) fn each_system(
         }
         worst = worst.most_severe(result?);
     }
-    hawiz_core::suggestion::set_system(None);
     Ok(worst)
 }
 

@@ -7,7 +7,7 @@ use crate::load::{self, LoadedFiles};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Situation, reachable_nodes};
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::Plan;
+use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::Record;
 use hawiz_core::records::run_state::RunState;
@@ -30,7 +30,7 @@ pub(crate) struct Overview {
 /// Reads the files again, and surveys their system.
 pub(crate) fn present(common: &GlobalArgs, inputs: &InputArgs) -> Result<Situation, Fatal> {
     let mut files = load::files(common, &InputArgs { sets: inputs.sets.clone(), ..InputArgs::default() })?;
-    let loaded = files.load_plan("status", None, None)?;
+    let loaded = files.load_plan(Procedure::Status, None, None)?;
     let (plan, state_dir) = (&loaded.plan, journal::state_dir(common.state_dir.as_deref())?);
     let inspect = |client: &mut dyn NodeClient| readiness::inspect(plan, client, true);
     let system = System::of(plan);

@@ -3,7 +3,9 @@
 use crate::fact::{Class, Fact, Statement};
 use crate::meaning;
 use crate::script::{Script, has_word};
-use hawiz_core::plan::{self, Location, Look, OnFailure, Operation, Phase, Plan, Stage, StepKind, TrueOn, Undo};
+use hawiz_core::plan::{
+    self, Location, Look, OnFailure, Operation, Phase, Plan, Procedure, Stage, StepKind, TrueOn, Undo,
+};
 use hawiz_core::shell::{BEFORE_VAR, ShellCommand};
 use hawiz_playbook::planner::{Call, Origins};
 use hawiz_playbook::playbook::FindingKind;
@@ -232,11 +234,11 @@ impl Reader<'_> {
     }
 
     fn part(&self, step: &plan::Step) -> Part {
-        let is_in = |name: &str| self.origins.steps.get(&step.id).is_some_and(|(_, all)| all.iter().any(|p| p == name));
-        if is_in("fence") || self.plan.fences.iter().any(|fence| fence.steps.contains(&step.instance)) {
+        let is_in = |name: &Procedure| self.origins.steps.get(&step.id).is_some_and(|(_, all)| all.contains(name));
+        if is_in(&Procedure::Fence) || self.plan.fences.iter().any(|fence| fence.steps.contains(&step.instance)) {
             return Part::Fence;
         }
-        let parts = [("activate", Part::Activate), ("deactivate", Part::Deactivate)];
+        let parts = [(Procedure::Activate, Part::Activate), (Procedure::Deactivate, Part::Deactivate)];
         parts.into_iter().find(|(name, _)| is_in(name)).map_or(Part::Other, |(_, part)| part)
     }
 

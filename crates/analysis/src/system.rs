@@ -96,7 +96,7 @@ impl System {
             (Order::Planned, Some(failover(&first, &second, false))),
             (Order::Back, Some(failover(&second, &first, false))),
             (Order::Unplanned, Some(failover(&first, &second, true))),
-            (Order::Settle, playbook.procedure("inactive").and(on_first(settle))),
+            (Order::Settle, playbook.procedure(Procedure::Inactive).and(on_first(settle))),
             (Order::Rejoin, on_first("rejoin")),
             (Order::Activate, on_first("activate").map(|r| PlanRequest { target: Some(second.clone()), ..r })),
         ];

@@ -6,7 +6,7 @@
 use crate::Situation;
 use crate::situation::{Node, Role, WaysOn};
 use crate::state::SystemState;
-use hawiz_core::plan::Reach;
+use hawiz_core::plan::{Procedure, Reach};
 use hawiz_core::records::system_record::DebtKind;
 use hawiz_core::suggestion::{SuggestedCommand as Command, if_off};
 
@@ -78,7 +78,7 @@ impl Situation {
         // `settle` does the same.
         let is_owed =
             |node: &str| work.debts.iter().any(|debt| debt.node == node && debt.owes == DebtKind::Deactivation);
-        let is_settled = |advice: &Advice| matches!(&advice.command, Command::Run { procedure, node } if procedure == "rejoin" && is_owed(node));
+        let is_settled = |advice: &Advice| matches!(&advice.command, Command::Run { procedure: Procedure::Rejoin, node, .. } if is_owed(node));
         all.extend(self.advice_for_standbys().into_iter().filter(|advice| !is_settled(advice)));
         if let Some(node) = self.unrecorded_active_node().filter(|_| all.is_empty()) {
             all.push(self.activate(format!("Record that {node} is active"), node));
@@ -87,7 +87,7 @@ impl Situation {
         if let [node] = self.holders()[..]
             && work.is_moving_elsewhere
             && work.locks.is_empty()
-            && self.has_procedure("activate")
+            && self.has_procedure(Procedure::Activate)
         {
             let verb = if work.stopped.is_some() { "Or complete" } else { "Complete" };
             all.push(self.activate(format!("{verb} {node}"), node));
@@ -98,18 +98,21 @@ impl Situation {
     /// A node that was kept after a split brain, or started by hand. Its boot guard would keep the service down.
     pub(crate) fn unrecorded_active_node(&self) -> Option<&str> {
         let has_history = self.record.as_ref().is_some_and(|record| !record.since.is_empty());
-        let is_due = has_history && !self.work.is_unfinished() && self.has_procedure("activate");
+        let is_due = has_history && !self.work.is_unfinished() && self.has_procedure(Procedure::Activate);
         self.active_node().filter(|node| is_due && self.last_active() != Some(node))
     }
 
     fn end_split_brain(&self) -> Vec<Advice> {
         let (mut holders, last) = (self.holders(), self.last_active());
         holders.sort_by_key(|node| last != Some(*node));
-        let keep = |node: &&str| {
-            let note = if last == Some(*node) { " (made active last)" } else { "" };
-            let others = self.holders().into_iter().filter(|other| other != node);
-            Vec::from_iter(others.map(|other| advice(format!("Keep {node}{note}"), Command::Deactivate(other.into()))))
-        };
+        let keep =
+            |node: &&str| {
+                let note = if last == Some(*node) { " (made active last)" } else { "" };
+                let others = self.holders().into_iter().filter(|other| other != node);
+                Vec::from_iter(others.map(|other| {
+                    advice(format!("Keep {node}{note}"), Command::deactivate(other, self.system.as_deref()))
+                }))
+            };
         holders.iter().flat_map(keep).collect()
     }
 
@@ -205,7 +208,7 @@ impl Situation {
                 vec![self.activate(format!("Keep {node}"), node)]
             }
             (SystemState::Unknown, ..) if self.is_exclusive() => self.replace_silent_node(),
-            (SystemState::CheckFailed, ..) if !self.is_exclusive() && self.has_procedure("activate") => {
+            (SystemState::CheckFailed, ..) if !self.is_exclusive() && self.has_procedure(Procedure::Activate) => {
                 vec![advice("See what is missing", Command::Other("activate --dryrun".into()))]
             }
             (SystemState::CheckFailed, ..) => vec![check_again()],
@@ -230,8 +233,10 @@ impl Situation {
         // The proof would refuse a stray part.
         let strays = self.nodes.iter().filter(|node| matches!(node.role, Role::Stray { .. }));
         let correct = |node: &Node| match node.role {
-            Role::Stray { follows: true } if self.has_procedure("setup") => Command::Setup(node.name.clone()),
-            _ => Command::Deactivate(node.name.clone()),
+            Role::Stray { follows: true } if self.has_procedure(Procedure::Setup) => {
+                Command::setup(&node.name, self.system.as_deref())
+            }
+            _ => Command::deactivate(&node.name, self.system.as_deref()),
         };
         let first = strays.map(|node| advice(format!("If {lost} is lost, first"), correct(node)));
         let failover = self.fail_over(format!("If {lost} is lost"), lost, true);
@@ -263,26 +268,27 @@ impl Situation {
 
     fn restore_standby(&self, node: &Node) -> Vec<Advice> {
         let name = &node.name;
-        let set_up = advice(format!("Set up {name}"), Command::Setup(name.clone()));
-        let make = |procedure: &str| {
-            advice(format!("Make {name} a standby"), Command::Run { procedure: procedure.into(), node: name.clone() })
+        let set_up = advice(format!("Set up {name}"), Command::setup(name, self.system.as_deref()));
+        let make = |procedure: Procedure| {
+            advice(format!("Make {name} a standby"), Command::run(procedure, name, self.system.as_deref()))
         };
         // Only the checks of `rejoin` tell whether the node's data can follow.
-        let clone = Command::Run { procedure: "clone".into(), node: name.clone() };
-        let or_clone = self.has_procedure("clone").then(|| advice(format!("If {name} needs a new copy"), clone));
+        let clone = Command::run(Procedure::Clone, name, self.system.as_deref());
+        let or_clone =
+            self.has_procedure(Procedure::Clone).then(|| advice(format!("If {name} needs a new copy"), clone));
         match &node.role {
-            Role::Stray { follows: true } if self.has_procedure("setup") => vec![set_up],
-            Role::Stray { follows: true } => vec![make("rejoin")],
+            Role::Stray { follows: true } if self.has_procedure(Procedure::Setup) => vec![set_up],
+            Role::Stray { follows: true } => vec![make(Procedure::Rejoin)],
             Role::Stray { follows: false } => {
-                vec![advice(format!("Stop it on {name}"), Command::Deactivate(name.clone()))]
+                vec![advice(format!("Stop it on {name}"), Command::deactivate(name, self.system.as_deref()))]
             }
-            Role::NoStandby { procedure } if node.is_new && self.has_procedure("setup") => {
-                vec![set_up, make(procedure)]
+            Role::NoStandby { procedure } if node.is_new && self.has_procedure(Procedure::Setup) => {
+                vec![set_up, make(procedure.clone())]
             }
-            Role::NoStandby { procedure } if procedure == "rejoin" => {
-                [make(procedure)].into_iter().chain(or_clone).collect()
+            Role::NoStandby { procedure } if *procedure == Procedure::Rejoin => {
+                [make(procedure.clone())].into_iter().chain(or_clone).collect()
             }
-            Role::NoStandby { procedure } => vec![make(procedure)],
+            Role::NoStandby { procedure } => vec![make(procedure.clone())],
             _ if node.lag.as_ref().is_some_and(|lag| lag.exceeds_rpo) => {
                 vec![advice(format!("Let {name} catch up, then check again"), Command::Status)]
             }
@@ -311,7 +317,7 @@ pub(crate) mod tests {
                 'A' => Role::Active,
                 'P' => Role::PartlyActive { lacks_only_addresses: false },
                 'S' => Role::Standby,
-                'N' => Role::NoStandby { procedure: "rejoin".into() },
+                'N' => Role::NoStandby { procedure: Procedure::Rejoin },
                 'W' => Role::Stray { follows: true },
                 '-' => Role::Inactive,
                 _ => Role::Unknown,
@@ -323,7 +329,7 @@ pub(crate) mod tests {
         let mut it = Situation {
             nodes: ["a", "b"].into_iter().zip(roles.chars()).map(node).collect(),
             is_replicated: roles.contains(['S', 'N', 'W']),
-            procedures: vec!["activate".into()],
+            procedures: vec![Procedure::Activate],
             record: record("a"),
             ..Situation::default()
         };
@@ -358,8 +364,8 @@ pub(crate) mod tests {
                 "conflict" => it.has_conflict = true,
                 "full" => it.alarms.push("/srv on a is full".into()),
                 "finding" => it.has_findings = true,
-                "clone" => it.procedures.push("clone".into()),
-                "setup" => it.procedures.push("setup".into()),
+                "clone" => it.procedures.push(Procedure::Clone),
+                "setup" => it.procedures.push(Procedure::Setup),
                 "begun" => it.record = Some(SystemRecord::new("s")),
                 "new" => it.record = None,
                 "last-b" => it.record = record("b"),

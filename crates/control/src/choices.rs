@@ -6,6 +6,7 @@
 use crate::Situation;
 use crate::advice::Advice;
 use crate::state::SystemState;
+use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -87,7 +88,7 @@ impl Situation {
             Some(_) => self.has_other_setup && !self.state().0.is_outage(),
         };
         let is_quiet = self.unknown().is_empty() && !self.work.is_unfinished() && !self.has_conflict;
-        is_due && is_quiet && self.is_exclusive() && self.has_procedure("setup")
+        is_due && is_quiet && self.is_exclusive() && self.has_procedure(Procedure::Setup)
     }
 
     /// The service runs and all nodes answer, but something between them fails.
@@ -96,7 +97,7 @@ impl Situation {
         let has_fault = matches!(state, SystemState::StandbyMissing | SystemState::PendingCleanUp);
         (has_fault || state == SystemState::Ok && self.has_findings)
             && self.is_replicated
-            && self.has_procedure("setup")
+            && self.has_procedure(Procedure::Setup)
     }
 
     /// The target of an unfinished failover, if it serves or may have been promoted. A rollback would lose what it has written.
@@ -114,7 +115,7 @@ impl Situation {
         let has_failed = |advice: &Advice| is_among(&advice.command, &known.failed);
         let mut advice = self.possible_advice();
         // Which node is to keep the data does not depend on which one can be stopped.
-        advice.sort_by_key(|advice| has_failed(advice) && !matches!(advice.command, Command::Deactivate(_)));
+        advice.sort_by_key(|advice| has_failed(advice) && !matches!(advice.command, Command::Deactivate { .. }));
         let moved_to = self.moved_to();
         let ends_service = |advice: &Advice| moved_to.is_some() && matches!(advice.command, Command::Rollback { .. });
         advice.sort_by_key(ends_service);
@@ -123,7 +124,9 @@ impl Situation {
         let first = first.filter(|first| !matches!(first.command, Command::Status | Command::Nodes));
         let is_stuck = first.is_none() && !self.is_healthy();
         let for_person = match first.map(|first| &first.command) {
-            Some(Command::Deactivate(_)) if self.holders().len() > 1 => Some("decide which node keeps its data".into()),
+            Some(Command::Deactivate { .. }) if self.holders().len() > 1 => {
+                Some("decide which node keeps its data".into())
+            }
             Some(Command::Unlock(_)) => Some("make sure that the run with the lock has ended".into()),
             None if moved_to.is_some() && self.holders().is_empty() && self.unknown().is_empty() => {
                 moved_to.map(|node| format!("wait for the boot guard of {node} if it has booted, or repair its server"))
@@ -194,7 +197,7 @@ impl Situation {
             all.insert(at, Advice { purpose: "Begin again".into(), command: set_up_all() });
         }
         if self.needs_setup() {
-            all.retain(|advice| !matches!(advice.command, Command::Setup(_)));
+            all.retain(|advice| !matches!(advice.command, Command::Setup { .. }));
             all.insert(0, Advice { purpose: "Prepare the failover".into(), command: set_up_all() });
         }
         all
@@ -289,7 +292,7 @@ mod tests {
             let known = Circumstances { failed: failed.into(), succeeded: succeeded.into(), ..Default::default() };
             words(&situation(text).offer(&known)).split(';').next().map(String::from).unwrap()
         };
-        let rejoin = [Command::Run { procedure: "rejoin".into(), node: "b".into() }];
+        let rejoin = [Command::run(Procedure::Rejoin, "b", None)];
         assert_eq!(first("PS", &[Command::activate("a")], &[]), "failover --from a");
         assert_eq!(first("P- run", &[Command::resume("earlier")], &[]), "rollback R");
         assert_eq!(first("P- run", &[Command::activate("a"), Command::resume("")], &[]), "rollback R");
@@ -308,6 +311,6 @@ mod tests {
         assert_eq!(first("AN", &rejoin, &[]), "CheckAgain");
         let known = Circumstances { failed: vec![Command::activate("a")], ..Default::default() };
         assert_eq!(words(&situation("NN").offer(&known)), "CheckAgain; activate --on a; activate --on b; Leave");
-        assert_eq!(first("AA", &[Command::Deactivate("b".into())], &[]), "CheckAgain");
+        assert_eq!(first("AA", &[Command::deactivate("b", None)], &[]), "CheckAgain");
     }
 }

@@ -55,7 +55,7 @@ impl Situation {
             _ if has_successor && self.holders() == [name] => CleanUp::Obstacle(format!(
                 "{name} is not deactivated: it is the only active node, although the record says that another one took over; \
                  to deactivate it all the same:  {}",
-                SuggestedCommand::Deactivate(name.clone())
+                SuggestedCommand::deactivate(name, self.system.as_deref())
             )),
             // The operator has kept it at the end of a split brain. An activation checks it, and records that.
             _ if self.holders() == [name] => match self.rejoins_before(debt) {
@@ -121,7 +121,7 @@ pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
     };
     let stage =
         Stage::new("settle/undo", format!("Undo a temporary change of run {}", debt.run), Gate::Ask, vec![step]);
-    let mut plan = Plan { procedure: "settle".into(), stages: vec![stage], activates: false, ..plan.clone() };
+    let mut plan = Plan { procedure: Procedure::Settle, stages: vec![stage], activates: false, ..plan.clone() };
     plan.proof.extend(plan.undone.take());
     (plan.target, plan.closing, plan.failover, plan.reactivation, plan.rto, plan.rpo) = Default::default();
     (plan.standby, plan.fences, plan.moving, plan.alive, plan.service, plan.guards, plan.off) = Default::default();

@@ -18,7 +18,7 @@ impl Situation {
             Command::Activate { node, attest } => {
                 says(format!("activate {node}"), self.cost_of_activation(node, attest))
             }
-            Command::Deactivate(node) => says(format!("deactivate {node}"), self.cost_of_deactivation(node)),
+            Command::Deactivate { node, .. } => says(format!("deactivate {node}"), self.cost_of_deactivation(node)),
             Command::Failover { to: Some(_), .. } if self.apart.is_some() => {
                 (None, "A planned failover of the systems that are not there.".into())
             }
@@ -41,15 +41,15 @@ impl Situation {
                 let (does, cost) = self.effect_and_cost_of_clean_up();
                 says(does, cost)
             }
-            Command::Run { procedure, node } => {
-                let cost = match procedure.as_str() {
-                    "rejoin" => self.follows(node),
-                    "clone" => format!("No outage. Replaces all data of {node}. Cannot be undone."),
+            Command::Run { procedure, node, .. } => {
+                let cost = match procedure {
+                    Procedure::Rejoin => self.follows(node),
+                    Procedure::Clone => format!("No outage. Replaces all data of {node}. Cannot be undone."),
                     _ => format!("The plan shows what changes on {node}."),
                 };
-                says(procedure.clone(), cost)
+                says(procedure.to_string(), cost)
             }
-            Command::Setup(_) => (None, SETUP.into()),
+            Command::Setup { .. } => (None, SETUP.into()),
             other if *other == set_up_all() => says("set up all nodes".into(), SETUP.into()),
             other if *other == drill() => {
                 says("drill".into(), "No outage. Activates a copy of the standby in a sandbox.".into())

@@ -5,19 +5,17 @@
 
 use crate::state::SystemState;
 use crate::{Nodes, Plans, Situation};
-use hawiz_core::plan::LookAnswer;
+use hawiz_core::plan::{LookAnswer, Procedure};
 use hawiz_core::records::event::Remark;
-
-pub const DIAGNOSE: &str = "diagnose";
 
 /// The time of the newest data on a node, in seconds since 1970. `None` if the system has no copy there. `Some(None)` if that
 /// time is not known.
 pub fn time_of_data(files: &mut dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Option<i64>> {
     files.playbook().standby()?;
-    if !files.playbook().has_shipped(DIAGNOSE) {
+    if !files.playbook().has_shipped(Procedure::Diagnose) {
         return Some(None);
     }
-    let mut plan = files.plan(DIAGNOSE.into(), Some(node.into())).ok()?;
+    let mut plan = files.plan(Procedure::Diagnose, Some(node.into())).ok()?;
     plan.stages.retain(|stage| stage.id == "diagnose/time");
     plan.steps().next()?;
     let look = nodes.inspect(&plan, false).looks.pop().filter(|look| look.answer == LookAnswer::Yes);
@@ -28,7 +26,7 @@ impl Situation {
     /// Each node with its lines.
     pub fn diagnose(&self, files: &mut dyn Plans, nodes: &mut Nodes) -> Vec<(String, Vec<String>)> {
         let (stage, asked) = match self.state().0 {
-            _ if !files.playbook().has_shipped(DIAGNOSE) => return Vec::new(),
+            _ if !files.playbook().has_shipped(Procedure::Diagnose) => return Vec::new(),
             SystemState::SplitBrain => ("diagnose/writes", self.holders()),
             SystemState::NoService | SystemState::PartlyActive if !self.awaits_its_address() => {
                 ("diagnose/log", self.holders())
@@ -37,7 +35,7 @@ impl Situation {
             _ => return Vec::new(),
         };
         let of_node = |node: &str| {
-            let mut plan = files.plan(DIAGNOSE.into(), Some(node.into())).ok()?;
+            let mut plan = files.plan(Procedure::Diagnose, Some(node.into())).ok()?;
             plan.stages.retain(|known| known.id == stage);
             let shown = Vec::from_iter(plan.steps().filter(|step| step.show).map(|step| &step.instance));
             let looks = nodes.inspect(&plan, false).looks;

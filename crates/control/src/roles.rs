@@ -77,7 +77,9 @@ impl Search<'_, '_> {
                 return Ok(source.into());
             }
         }
-        let found = active_node::find_active_node(&statuses, roles.to.as_deref(), roles.unplanned, last.as_deref());
+        let found = active_node::refuse_two_active(plan, &statuses).and_then(|()| {
+            active_node::find_active_node(&statuses, roles.to.as_deref(), roles.unplanned, last.as_deref())
+        });
         found.map_err(|refusal| refused(has_active.then(|| self.stray_refusal()).flatten().unwrap_or(refusal)))
     }
 

@@ -4,7 +4,7 @@
 //! Invariant: a node without an answer is never called down or inactive.
 
 use crate::lag::Lag;
-use hawiz_core::plan::{LookAnswer, Plan, Reach, ServiceAnswer};
+use hawiz_core::plan::{LookAnswer, Plan, Procedure, Reach, ServiceAnswer};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::system_record::{Debt, SystemRecord};
 
@@ -22,7 +22,7 @@ pub enum Role {
     Standby,
     /// It should be a standby. The procedure makes it one.
     NoStandby {
-        procedure: String,
+        procedure: Procedure,
     },
     /// In a system without standbys, or if their checks do not tell.
     Inactive,
@@ -161,7 +161,9 @@ pub struct Situation {
     pub is_unreadable: bool,
     /// The playbook has `standby`.
     pub is_replicated: bool,
-    pub procedures: Vec<String>,
+    pub procedures: Vec<Procedure>,
+    /// Its name, if it is a system of an application.
+    pub system: Option<String>,
     /// Only the survey of a whole application sets it.
     pub apart: Option<crate::application::Apart>,
 }
@@ -199,8 +201,8 @@ impl Situation {
     pub fn last_active(&self) -> Option<&str> {
         self.record.as_ref()?.active.as_deref().filter(|last| self.nodes.iter().any(|node| node.name == *last))
     }
-    pub(crate) fn has_procedure(&self, name: &str) -> bool {
-        self.procedures.iter().any(|known| known == name)
+    pub(crate) fn has_procedure(&self, procedure: Procedure) -> bool {
+        self.procedures.contains(&procedure)
     }
 
     /// Whether the system was built without hawiz, and serves its clients in another way so far.

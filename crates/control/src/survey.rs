@@ -56,11 +56,12 @@ impl Survey<'_> {
             checks: (!plan.exclusive).then(|| self.checks()),
             record: record.filter(|record| record.epoch > 0 && !has_namesake),
             is_replicated: !plan.standby.is_empty(),
-            has_other_setup: files.playbook().has_shipped("status")
+            has_other_setup: files.playbook().has_shipped(Procedure::Status)
                 && !self.false_checks(files.playbook(), |step| step.id() == "set-up").is_empty(),
             has_findings: !self.false_checks(files.playbook(), |_| true).is_empty(),
             alarms: self.alarms(files.playbook()),
-            procedures: files.playbook().procedures.iter().map(|(name, _)| name.value.clone()).collect(),
+            procedures: files.playbook().procedures.iter().map(|(name, _)| name.as_str().into()).collect(),
+            system: plan.part_name().map(String::from),
             ..Situation::default()
         };
         self.find_work(&mut situation, &reachable);
@@ -137,7 +138,7 @@ impl Survey<'_> {
 
     /// The false checks of `status` among these steps of the playbook.
     fn false_checks(&self, playbook: &Playbook, is_wanted: impl Fn(&PlaybookStep) -> bool) -> Vec<&LookTaken> {
-        let stages = playbook.procedure("status").unwrap_or_default().iter();
+        let stages = playbook.procedure(Procedure::Status).unwrap_or_default().iter();
         let ids = stages.flat_map(|stage| {
             let steps = stage.steps.iter().filter(|step| is_wanted(step));
             steps.map(|step| format!("status/{}/{}", stage.ident().unwrap_or_default(), step.id()))
@@ -248,8 +249,9 @@ impl Survey<'_> {
             (_, Some((MemberState::Down, evidence))) => {
                 // The procedure with the id of its first false check makes it a standby.
                 let first = self.checks_with(&self.plan.standby, name, LookAnswer::No).into_iter().next();
-                let id = first.and_then(|step| step.id.rsplit('/').next()).filter(|id| situation.has_procedure(id));
-                (Role::NoStandby { procedure: id.unwrap_or("rejoin").into() }, evidence.as_str())
+                let id = first.and_then(|step| step.id.rsplit('/').next()).map(Procedure::from);
+                let procedure = id.filter(|id| situation.procedures.contains(id)).unwrap_or(Procedure::Rejoin);
+                (Role::NoStandby { procedure }, evidence.as_str())
             }
             (_, Some((_, evidence))) => (Role::Inactive, evidence.as_str()),
             (_, None) => (Role::Inactive, "reachable"),

@@ -5,9 +5,9 @@
 //!
 //! A command is data until it is shown, so no text is searched for commands.
 
+use crate::plan::Procedure;
 use crate::plan::application::whole_run;
 use crate::shell::quote_text;
-use std::cell::RefCell;
 use std::fmt;
 use std::sync::OnceLock;
 
@@ -17,6 +17,8 @@ pub struct Invocation {
     pub program: String,
     /// `--site`
     pub site: String,
+    /// `--only`
+    pub only: String,
     /// `--playbook`
     pub playbook: String,
     /// `--state-dir`
@@ -34,22 +36,8 @@ pub fn set_invocation(invocation: Invocation) {
     let _ = INVOCATION.set(invocation);
 }
 
-thread_local! {
-    /// The system of an application that this process works on now.
-    static SYSTEM: RefCell<Option<String>> = const { RefCell::new(None) };
-}
-
-/// From now on, a command that must not concern the whole application gets `--only` with this name.
-pub fn set_system(name: Option<&str>) {
-    SYSTEM.set(name.map(String::from));
-}
-
-/// See [`set_system`].
-pub fn current_system() -> Option<String> {
-    SYSTEM.with_borrow(Clone::clone)
-}
-
 /// A command of hawiz. `Display` shows it as it is to be pasted. A run is named by its id; `None` is the last one of the site.
+/// A command with a `system` must not concern the other systems of its application, and gets `--only`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SuggestedCommand {
     Status,
@@ -60,18 +48,25 @@ pub enum SuggestedCommand {
         node: String,
         attest: Vec<String>,
     },
-    Deactivate(String),
+    Deactivate {
+        node: String,
+        system: Option<String>,
+    },
     Failover {
         from: Option<String>,
         to: Option<String>,
         unplanned: bool,
         attest: Vec<String>,
     },
-    Setup(String),
+    Setup {
+        node: String,
+        system: Option<String>,
+    },
     /// Another procedure of the playbook.
     Run {
-        procedure: String,
+        procedure: Procedure,
         node: String,
+        system: Option<String>,
     },
     Unlock(String),
     Resume(Option<String>),
@@ -96,6 +91,15 @@ impl SuggestedCommand {
     pub fn activate(node: &str) -> Self {
         Self::Activate { node: node.into(), attest: Vec::new() }
     }
+    pub fn deactivate(node: &str, system: Option<&str>) -> Self {
+        Self::Deactivate { node: node.into(), system: system.map(String::from) }
+    }
+    pub fn setup(node: &str, system: Option<&str>) -> Self {
+        Self::Setup { node: node.into(), system: system.map(String::from) }
+    }
+    pub fn run(procedure: Procedure, node: &str, system: Option<&str>) -> Self {
+        Self::Run { procedure, node: node.into(), system: system.map(String::from) }
+    }
     pub fn failover(from: Option<&str>, to: Option<&str>, unplanned: bool) -> Self {
         Self::Failover { from: from.map(String::from), to: to.map(String::from), unplanned, attest: Vec::new() }
     }
@@ -116,23 +120,23 @@ impl SuggestedCommand {
 
     /// The words after the program and its flags, not quoted. Those of [`Self::Other`] must need no quotes.
     pub fn arguments(&self) -> Vec<String> {
-        let (words, run) = self.words();
+        let (words, run) = self.words(INVOCATION.get());
         words.into_iter().chain(run.cloned()).collect()
     }
 
     /// Subcommand and arguments, and the run in the state directory of this machine that follows them.
-    fn words(&self) -> (Vec<String>, Option<&String>) {
+    fn words(&self, invocation: Option<&Invocation>) -> (Vec<String>, Option<&String>) {
         fn flags<'n>(name: &'n str, nodes: impl IntoIterator<Item = &'n String>) -> Vec<&'n str> {
             nodes.into_iter().flat_map(|node| [name, node]).collect()
         }
-        let (words, run): (Vec<&str>, _) = match self {
+        let (mut words, run): (Vec<&str>, _) = match self {
             Self::Status => (vec!["status"], None),
             Self::Nodes => (vec!["nodes"], None),
             Self::Settle => (vec!["settle"], None),
             Self::Activate { node, attest } => {
                 ([vec!["activate", "--on", node], flags("--attest", attest)].concat(), None)
             }
-            Self::Deactivate(node) => (vec!["deactivate", "--on", node], None),
+            Self::Deactivate { node, .. } => (vec!["deactivate", "--on", node], None),
             Self::Failover { from, to, unplanned, attest } => {
                 let mode = Vec::from_iter(unplanned.then_some("--unplanned"));
                 (
@@ -141,8 +145,8 @@ impl SuggestedCommand {
                     None,
                 )
             }
-            Self::Setup(node) => (vec!["setup", "--on", node], None),
-            Self::Run { procedure, node } => (vec!["run", procedure, "--on", node], None),
+            Self::Setup { node, .. } => (vec!["setup", "--on", node], None),
+            Self::Run { procedure, node, .. } => (vec!["run", procedure.as_str(), "--on", node], None),
             Self::Unlock(node) => (vec!["unlock", node, "--reason", "TEXT"], None),
             Self::TakeOver { run, from, rolls_back } => {
                 (vec![if *rolls_back { "rollback" } else { "resume" }, whole_run(run), "--from", from], None)
@@ -154,14 +158,12 @@ impl SuggestedCommand {
             Self::Follow(run) => (vec!["show", "--follow"], Some(run)),
             Self::Report(run) => (vec!["report"], Some(run)),
         };
-        let only =
-            current_system().filter(|_| self.is_of_one_system()).into_iter().flat_map(|name| ["--only".into(), name]);
-        (words.into_iter().map(String::from).chain(only).collect(), run)
-    }
-
-    /// See [`set_system`].
-    pub fn is_of_one_system(&self) -> bool {
-        matches!(self, Self::Deactivate(_) | Self::Setup(_) | Self::Run { .. })
+        if let Self::Deactivate { system, .. } | Self::Setup { system, .. } | Self::Run { system, .. } = self
+            && invocation.is_none_or(|invocation| invocation.only.is_empty())
+        {
+            words.extend(flags("--only", system));
+        }
+        (words.into_iter().map(String::from).collect(), run)
     }
 
     /// A command with these arguments, which it quotes.
@@ -170,7 +172,7 @@ impl SuggestedCommand {
     }
 
     fn render(&self, invocation: Option<&Invocation>, site: Option<&str>) -> String {
-        let (words, run) = self.words();
+        let (words, run) = self.words(invocation);
         let words = match self {
             Self::Other(quoted) => quoted.clone(),
             _ => Vec::from_iter(words.iter().map(|word| quote_text(word))).join(" "),
@@ -180,9 +182,9 @@ impl SuggestedCommand {
         if let Some(run) = run {
             return format!("{program} {records}{words} {}", invocation.map_or(run.clone(), |i| (i.shorten)(run)));
         }
-        let (own_site, playbook) = invocation.map_or(("", ""), |i| (&i.site, &i.playbook));
+        let (own_site, only, playbook) = invocation.map_or(("", "", ""), |i| (&i.site, &i.only, &i.playbook));
         let site = site.map_or(own_site.into(), |site| format!("--site {site} "));
-        format!("{program} {site}{playbook}{records}{words}")
+        format!("{program} {site}{only}{playbook}{records}{words}")
     }
 }
 
@@ -239,6 +241,7 @@ mod tests {
         let invocation = Invocation {
             program: "hawiz".into(),
             site: "--site 'my site.toml' ".into(),
+            only: String::new(),
             playbook: String::new(),
             records: "--state-dir runs ".into(),
             shorten: Box::new(|run| run[..2].to_string()),

@@ -89,7 +89,7 @@ impl Examination<'_> {
 
     fn of_setup(&mut self, node: &String) -> Option<String> {
         // Without `inactive`, a `setup` installs a member of a cluster that has its own manager.
-        self.files.playbook.procedure("setup").filter(|_| self.plan.exclusive)?;
+        self.files.playbook.procedure(Procedure::Setup).filter(|_| self.plan.exclusive)?;
         if let Some(why) = self.inspection.unreachable.get(node) {
             return (self.plan.lost_node() != Some(node)).then(|| format!("{node} cannot be examined: {why}"));
         }
@@ -112,7 +112,7 @@ impl Examination<'_> {
         if missing.len() > MAX_MISSING {
             steps += &format!(" and {} more", missing.len() - MAX_MISSING);
         }
-        let command = SuggestedCommand::Setup(node.clone());
+        let command = SuggestedCommand::setup(node, self.plan.part_name());
         Some(match is_certain {
             true => format!("{node} is not set up; not true there: {steps}. To do that: {command}"),
             false => format!("cannot tell whether {node} is set up: {steps}"),

@@ -8,7 +8,6 @@ use crate::runner::series::print_system;
 use crate::runner::together::{Moves, plan_failover, plan_procedure};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::Exit;
-use hawiz_core::suggestion;
 
 pub(in crate::commands) fn run(
     application: &Application,
@@ -22,7 +21,6 @@ pub(in crate::commands) fn run(
     let mut unready = Vec::new();
     let mut check = |common: &GlobalArgs, procedure: &str, roles: &FailoverArgs, inputs: &InputArgs| {
         let system = common.only.clone().unwrap_or_default();
-        suggestion::set_system(Some(&system));
         print_system(common, &system);
         examine(common, procedure, roles, inputs, wait, is_strict)
             .map(|is_ready| unready.extend((!is_ready).then_some(system)))
@@ -44,7 +42,6 @@ pub(in crate::commands) fn run(
         };
         check(&share.common, plan.procedure.as_str(), &roles, &InputArgs { on, ..args.set.clone() })?;
     }
-    suggestion::set_system(None);
     let verdict = if unready.is_empty() { "ready".into() } else { format!("not ready: {}", unready.join(", ")) };
     super::print_lines(&application.common, moves.notes.iter().cloned().chain([verdict]));
     Ok(if unready.is_empty() { Exit::Ok } else { Exit::NotReady })

@@ -21,6 +21,7 @@ use crate::ui::Style;
 use anyhow::Context;
 use form::{Form, Question};
 use hawiz_core::escape::display_width;
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal, Problems, did_you_mean};
 use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_journal::trust;
@@ -188,7 +189,7 @@ pub(super) fn write_files(common: &GlobalArgs, args: &InitArgs) -> Result<String
     write(site_path, &site)?;
     let lacks_port = new.playbook == SERVICE && new.inputs.iter().all(|input| input.name != "port");
     if check.is_empty()
-        && (lacks_port || !playbook.procedure("status").unwrap_or_default().iter().any(|stage| stage.service))
+        && (lacks_port || !playbook.procedure(Procedure::Status).unwrap_or_default().iter().any(|stage| stage.service))
     {
         warn(
             "note: without a port or a check, hawiz cannot tell whether clients get an\n  answer. Add one to the site file:\n    [service]\n    port = \"HOST:PORT\"",
@@ -196,8 +197,8 @@ pub(super) fn write_files(common: &GlobalArgs, args: &InitArgs) -> Result<String
     }
     // The `setup` of a shipped playbook may install a whole system, so only its own page suggests it. A replicated system
     // runs already, and cannot fail over without it.
-    let is_replicated = playbook.procedure("rejoin").is_some();
-    let has_setup = (is_own || is_replicated) && playbook.procedure("setup").is_some();
+    let is_replicated = playbook.has(Procedure::Rejoin);
+    let has_setup = (is_own || is_replicated) && playbook.has(Procedure::Setup);
     // `setup all` activates a node too.
     let needless = if has_setup { "  hawiz activate" } else { "  hawiz setup" };
     let next = include_str!("next_commands.txt").split_inclusive('\n').filter(|line| !line.starts_with(needless));

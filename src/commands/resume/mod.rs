@@ -23,7 +23,7 @@ use hawiz_core::question::ROLLBACK_GATE;
 use hawiz_core::records::actor::Actor;
 use hawiz_core::records::event::{Event, Record};
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::suggestion::{self, Hint, SuggestedCommand};
+use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_core::{digest, escape};
 use hawiz_engine as engine;
 use hawiz_journal::journal::{self, Journal, System};
@@ -71,7 +71,6 @@ pub(super) fn run(common: &GlobalArgs, request: ResumeRequest) -> CommandResult 
         Some((run, plan)) if !plan.together.is_empty() => together::run(common, request, whole_run(&run), &plan),
         Some((run, plan)) => {
             let only = plan.identity.and_then(|identity| identity.part).map(|part| part.name);
-            suggestion::set_system(only.as_deref());
             run_alone(&GlobalArgs { only, ..common.clone() }, ResumeRequest { run: Some(run), ..request })
         }
         None => run_alone(common, request),

@@ -18,7 +18,7 @@ use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::Actor;
 use hawiz_core::records::event::{Event, Record, Verdict};
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::suggestion::{self, Hint, SuggestedCommand};
+use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_engine::{final_change, has_moved};
 use hawiz_journal::journal::{self, Journal, System};
 use hawiz_playbook::site::AnswersFile;
@@ -178,7 +178,6 @@ fn dry_run(all: &[Stored], answer: &AnswerArgs, is_undo: bool) -> CommandResult 
     let answers = together::answers_of(&Vec::from_iter(all.iter().map(|one| &one.plan)), answer)?;
     let mut worst = Exit::Ok;
     for (Stored { common, id, plan, state, site_folder, .. }, answer) in all.iter().zip(&answers) {
-        suggestion::set_system(Some(plan.system_name()));
         print_heading(common, &format!("dry run: how to {} run {id}", if is_undo { "undo" } else { "continue" }));
         let dry_run = ResumeDryRun { plan, state, run: id, site_folder, answer };
         worst = worst.most_severe(if is_undo { dry_run.roll_back(common) } else { dry_run.resume(common) }?);

@@ -29,12 +29,12 @@ pub(super) fn run(
     }
     let mut files = load::files(common, &args.set)?;
     let (nodes, runs) = (nodes(&mut files, &named)?, Runs::new(common)?);
-    if leads_to_failover(common, &named, finish, args) && files.playbook.procedure("inactive").is_some() {
+    if leads_to_failover(common, &named, finish, args) && files.playbook.is_exclusive() {
         return site::set_up(vec![(runs, files.playbook, nodes)], args, check);
     }
     let exit = runs.each("setup", &nodes, |_| args.clone())?;
     let is_read = !args.dryrun && common.output != Some(OutputArg::Json);
-    if exit == Exit::Ok && is_read && named.contains(&"all") && files.playbook.procedure("inactive").is_some() {
+    if exit == Exit::Ok && is_read && named.contains(&"all") && files.playbook.is_exclusive() {
         site::say_what_is_left(&runs, args);
     }
     Ok(exit)

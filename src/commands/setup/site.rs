@@ -12,7 +12,7 @@ use crate::runner::start::run_procedure;
 use hawiz_control::Situation;
 use hawiz_control::situation::Role;
 use hawiz_core::problem::{Exit, Fatal};
-use hawiz_core::suggestion::{self, Hint, SuggestedCommand};
+use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_playbook::playbook::Playbook;
 
 /// The procedure of a shipped playbook that makes the repairs which `setup` demands.
@@ -41,13 +41,11 @@ pub(super) fn set_up(
     let is_alone = systems.len() == 1;
     let turn = |runs: &Runs| {
         if let Some(name) = runs.common.only.as_deref().filter(|_| !is_alone) {
-            suggestion::set_system(Some(name));
             print_system(runs.common, name);
         }
     };
     let mut all = Vec::new();
     for (runs, playbook, nodes) in systems {
-        suggestion::set_system(runs.common.only.as_deref().filter(|_| !is_alone));
         all.push(Proposal::of(runs, &playbook, nodes, args)?);
     }
     if all.iter().any(|proposal| proposal.is_blocked) {
@@ -124,14 +122,14 @@ impl<'a> Proposal<'a> {
         let mut holder = only_holder(&situation);
         nodes.sort_by_key(|node| Some(node) != holder.as_ref());
         // A site that was built by hand needs no `setup` that would stop it.
-        let is_adoptable = holder.is_some() && playbook.has_shipped(ADOPTION);
+        let is_adoptable = holder.is_some() && playbook.has_shipped(ADOPTION.into());
         let adoption = is_adoptable.then(|| preview(&runs, ADOPTION, &nodes, args)).transpose()?;
         let (procedure, mut previews) = match adoption.filter(|all| all[0].obstacles.is_empty()) {
             Some(previews) => (ADOPTION, previews),
             None => ("setup", preview(&runs, "setup", &nodes, args)?),
         };
         let mut is_blocked = print_obstacles(runs.common, &previews);
-        let has_repair = playbook.has_shipped(REPAIR);
+        let has_repair = playbook.has_shipped(REPAIR.into());
         if has_repair && repair(&runs, &nodes, holder.as_deref(), args)? {
             situation = present(runs.common()?, &args.set)?;
             holder = only_holder(&situation);
@@ -216,7 +214,7 @@ fn repair(runs: &Runs, nodes: &[String], active: Option<&str>, args: &RunArgs) -
         let stays = if is_interactive() { choose(runs, nodes)? } else { None };
         previews.retain(|preview| stays.as_ref().is_some_and(|node| *node != preview.node));
     }
-    let command = |node: &str| SuggestedCommand::Run { procedure: REPAIR.into(), node: node.into() };
+    let command = |node: &str| SuggestedCommand::run(REPAIR.into(), node, runs.common.only.as_deref());
     let offer = |preview: &Preview| format!("{}: {}", command(&preview.node), preview.changes.join("; "));
     print_list(runs.common, "hawiz can make these repairs:", &Vec::from_iter(previews.iter().map(offer)));
     let args = RunArgs { answer: AnswerArgs { yes: false, ..args.answer.clone() }, ..args.clone() };
@@ -291,8 +289,8 @@ fn give_roles(runs: &Runs, active: &str, rivals: &[String], args: &RunArgs) -> C
     }
     let mut wanted = Vec::from_iter(astray(runs, &situation, args)?.into_iter().map(|node| (node, "rejoin".into())));
     for advice in situation.advice_for_standbys() {
-        if let SuggestedCommand::Run { procedure, node } = advice.command {
-            wanted.push((node, procedure));
+        if let SuggestedCommand::Run { procedure, node, .. } = advice.command {
+            wanted.push((node, procedure.to_string()));
         }
     }
     while has_ended_well(worst) && !wanted.is_empty() {

@@ -29,7 +29,7 @@ use hawiz_control::state::SystemState;
 use hawiz_control::{Situation, reachable_nodes};
 use hawiz_core::escape::{self, escape_line};
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::Plan;
+use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::shell::quote_text;
 use hawiz_engine::inspect::Inspection;
@@ -143,7 +143,7 @@ pub(super) fn overview(common: &GlobalArgs, logins: &dyn Fn() -> LoginPrompter) 
         return together::overview(&application, logins);
     }
     let files = &mut load::files(common, &Default::default())?;
-    let loaded = files.load_plan("status", None, None)?;
+    let loaded = files.load_plan(Procedure::Status, None, None)?;
     let (plan, state_dir) = (&loaded.plan, journal::state_dir(common.state_dir.as_deref())?);
     let reading = Reading::new(common, None, true)?;
     let mut fleet = connect_fleet(plan, &loaded.site_folder, &state_dir, logins()).answers_within(reading.limit);
@@ -165,7 +165,7 @@ fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>)
         return together::status(&application, args, state_dir, site);
     }
     let mut files = load::files(common, &args.set)?;
-    let loaded = files.load_plan("status", args.set.on.clone(), None)?;
+    let loaded = files.load_plan(Procedure::Status, args.set.on.clone(), None)?;
     // Its paths may be relative, and the process changes to `/` when it connects.
     let (plan, system) = (&loaded.plan, &System::of(&loaded.plan));
     let translated = language::translate_for_display(common, plan)?;

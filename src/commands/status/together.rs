@@ -17,8 +17,9 @@ use crate::ui::plan::{PlanFormat, render};
 use hawiz_control::Situation;
 use hawiz_control::application::{Placement, join};
 use hawiz_control::state::SystemState;
+use hawiz_core::escape;
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
-use hawiz_core::{escape, suggestion};
 use hawiz_journal::journal::{self, System};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -65,7 +66,6 @@ impl Whole {
                     .extend(commands.iter().all(|(_, known)| *known != command).then_some((advice.purpose, command)));
             }
         }
-        suggestion::set_system(None);
         commands
     }
 
@@ -81,7 +81,7 @@ fn load_all(application: &Application, inputs: &InputArgs) -> Result<(Vec<Loaded
     let (inputs, mut all) = (application.inputs(inputs)?, (Vec::new(), Vec::new()));
     for system in &application.systems {
         let mut files = load::files(system.turn(), &inputs)?;
-        all.1.push(files.load_plan("status", inputs.on.clone().filter(|node| system.has_node(node)), None)?);
+        all.1.push(files.load_plan(Procedure::Status, inputs.on.clone().filter(|node| system.has_node(node)), None)?);
         all.0.push(files);
     }
     Ok(all)

@@ -36,9 +36,9 @@ pub(super) fn run(common: &GlobalArgs, files: &mut LoadedFiles, command: &Comman
             Ok(Exit::Declined)
         }
         Command::Unlock(node) => start_words(common, &["unlock", node, "--reason", UNLOCK_REASON].map(String::from)),
-        Command::Run { procedure, node } => {
+        Command::Run { procedure, node, .. } => {
             let node = Some(node).filter(|node| !node.is_empty());
-            let words = super::procedures::complete(common, files, procedure, node)?;
+            let words = super::procedures::complete(common, files, procedure.as_str(), node)?;
             words.map_or(Ok(Exit::Declined), |words| start_words(common, &words))
         }
         _ => start(common, &command, &command.arguments()),
@@ -51,7 +51,7 @@ fn complete_roles(
     files: &mut LoadedFiles,
     mut roles: FailoverRequest,
 ) -> Result<Option<FailoverRequest>, Fatal> {
-    let is_exclusive = files.playbook.procedure("inactive").is_some();
+    let is_exclusive = files.playbook.is_exclusive();
     let is_open = |files: &mut LoadedFiles, roles: &FailoverRequest| {
         !(is_exclusive && needs_nodes(files, roles))
             && files.make_plan(Procedure::Failover, None, Some(roles.clone())).is_err()

@@ -20,6 +20,7 @@ use crate::runner::preview::terminal;
 use crate::runner::series::has_ended_well;
 use crate::runner::situation::Overview;
 use hawiz_control::choices::{Action, Choice, Circumstances, Offer, drill, set_up_all};
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use std::io::IsTerminal;
@@ -43,7 +44,7 @@ pub(super) fn run(
     }
     let (mut known, logins) = (Circumstances::default(), RememberedLogins::default());
     // Whether the last command was to end the work.
-    let (mut may_be_done, mut system) = (false, None);
+    let mut may_be_done = false;
     loop {
         let notice = terminal(common)?.notice("Checking the nodes and the service ...");
         let overview = look(common, &|| logins.prompter(common, notice.clone()));
@@ -51,12 +52,6 @@ pub(super) fn run(
         let Overview { text, situation, common: mut own, exit, is_proven } = overview?;
         print(&text);
         let mut files = load::files(&own, &InputArgs::default())?;
-        // The same words are another command for another system.
-        if std::mem::replace(&mut system, own.only.clone()) != own.only {
-            [&mut known.failed, &mut known.succeeded]
-                .into_iter()
-                .for_each(|all| all.retain(|it| !it.is_of_one_system()));
-        }
         known.has_failover = files.playbook.has_failover();
         (known.has_drill, known.is_proven) = (files.playbook.drill.is_some(), is_proven);
         if may_be_done && situation.is_healthy() {
@@ -90,7 +85,7 @@ pub(super) fn run(
             Exit::RolledBack if matches!(command, SuggestedCommand::Rollback { .. }) => known.succeeded.push(command),
             _ if has_ended_well(ended) => {
                 // A repair may have removed what made the others fail.
-                if matches!(command, SuggestedCommand::Run { .. } | SuggestedCommand::Setup(_))
+                if matches!(command, SuggestedCommand::Run { .. } | SuggestedCommand::Setup { .. })
                     || command == set_up_all()
                 {
                     known.failed.clear();
@@ -124,8 +119,8 @@ fn choose(common: &GlobalArgs, offer: &Offer) -> Result<Action, Fatal> {
 
 /// The commands that lead from a new site file to a proven failover.
 fn first_commands(files: &LoadedFiles) -> Vec<SuggestedCommand> {
-    let has = |procedure: &str| files.playbook.procedure(procedure).is_some();
-    let setup = (has("inactive") && has("setup")).then(set_up_all);
+    let has = |procedure: Procedure| files.playbook.has(procedure);
+    let setup = (has(Procedure::Inactive) && has(Procedure::Setup)).then(set_up_all);
     let drill = (setup.is_some() && files.playbook.drill.is_some()).then(drill);
     setup.into_iter().chain(drill).collect()
 }

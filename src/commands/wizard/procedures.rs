@@ -6,7 +6,6 @@ use crate::load::LoadedFiles;
 use crate::runner::preview::terminal;
 use hawiz_control::Situation;
 use hawiz_control::choices::{Action, Choice, set_up_all};
-use hawiz_control::diagnosis::DIAGNOSE;
 use hawiz_core::plan::{Plan, Procedure, StepKind, Undo};
 use hawiz_core::problem::Fatal;
 use hawiz_core::suggestion::SuggestedCommand as Command;
@@ -18,7 +17,7 @@ pub(super) fn choose(
     files: &mut LoadedFiles,
     situation: &Situation,
 ) -> Result<Option<Command>, Fatal> {
-    let has = |procedure: &str| files.playbook.procedure(procedure).is_some();
+    let has = |procedure: Procedure| files.playbook.has(procedure);
     let own = |label: &str, cost: &str, words: &str| Choice {
         label: label.into(),
         cost: cost.into(),
@@ -32,7 +31,8 @@ pub(super) fn choose(
     }
     if situation.is_exclusive() {
         choices.push(own("Fail over and back", "Two short outages.", "drill --live"));
-        choices.extend(has("setup").then(|| situation.choice("After a change of the site file", set_up_all())));
+        choices
+            .extend(has(Procedure::Setup).then(|| situation.choice("After a change of the site file", set_up_all())));
     }
     for name in names(files, situation) {
         let label = format!("{name}: {}", title(files, &name));
@@ -40,7 +40,7 @@ pub(super) fn choose(
         choices.push(Choice {
             label,
             cost,
-            action: Action::Run(Command::Run { procedure: name, node: String::new() }),
+            action: Action::Run(Command::run(name.into(), "", files.site.part.as_ref().map(|part| part.name.as_str()))),
         });
     }
     let items = Vec::from_iter(choices.iter().map(|choice| (choice.label.clone(), choice.cost.clone())));
@@ -63,9 +63,8 @@ fn names(files: &LoadedFiles, situation: &Situation) -> Vec<String> {
         Procedure::Activate | Procedure::Deactivate | Procedure::Rejoin => true,
         Procedure::Setup => !situation.is_exclusive(),
         // `hawiz uninstall` takes the nodes in the right order.
-        Procedure::Other(_) if [DIAGNOSE, "uninstall"].contains(name) => !files.playbook.has_shipped(name),
-        Procedure::Other(_) => !is_part(name) || !situation.is_exclusive(),
-        _ => false,
+        known @ (Procedure::Diagnose | Procedure::Uninstall) => !files.playbook.has_shipped(known),
+        other => !other.is_reserved() && (!is_part(name) || !situation.is_exclusive()),
     };
     let mut names = Vec::from_iter(all.iter().map(|(name, _)| name.as_str()).filter(is_offered));
     names.sort_by_key(|name| is_part(name));
@@ -121,8 +120,9 @@ pub(super) fn complete(
         }
     }
     words.extend(node.iter().flat_map(|node| ["--on".to_string(), node.clone()]));
-    let system = hawiz_core::suggestion::current_system().filter(|_| !is_command);
-    words.extend(system.into_iter().flat_map(|name| ["--only".to_string(), name]));
+    if let Some(part) = files.site.part.as_ref().filter(|_| !is_command && common.only.is_none()) {
+        words.extend(["--only".into(), part.name.clone()]);
+    }
     for name in files.missing_inputs(procedure, node).unwrap_or_default() {
         let Some(input) = files.playbook.input(&name) else { continue };
         let prompt = if input.prompt.is_empty() { &name } else { &input.prompt };

@@ -14,7 +14,6 @@ use hawiz_core::plan::drill::Drill;
 use hawiz_core::plan::{Gate, Plan, Step};
 use hawiz_core::records::event::AnsweredBy;
 use hawiz_core::signal::Interrupts;
-use hawiz_core::suggestion;
 use hawiz_engine::Lead;
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -103,7 +102,6 @@ impl Lead for SharedScreen {
     fn turn(&mut self, system: usize) {
         if self.current != Some(system) {
             self.finish();
-            suggestion::set_system(Some(&self.names[system]));
             self.screens[system].borrow_mut().views.resume();
             self.current = Some(system);
         }

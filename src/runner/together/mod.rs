@@ -28,7 +28,6 @@ use hawiz_core::plan::application::{run_of_system, whole_run};
 use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::suggestion;
 use hawiz_engine::{RunResult, roll_back_together, run_together};
 use hawiz_journal::journal;
 use hawiz_playbook::site::{AnswersFile, NotifyEvent, name_in};
@@ -66,7 +65,7 @@ pub(crate) fn run_procedure(application: &Application, name: &str, args: &RunArg
     let mut systems = application.with_procedure(name, args.set.on.as_deref())?;
     match procedure {
         Procedure::Rejoin => systems.reverse(),
-        Procedure::Other(_) if systems.len() > 1 => {
+        _ if !procedure.is_reserved() && systems.len() > 1 => {
             let names = Vec::from_iter(systems.iter().map(|system| system.name.as_str()));
             let text = format!("{} each have a procedure `{name}`", listed(&names));
             return Err(Fatal::new(Exit::Usage, text).hint("name one with --only NAME"));
@@ -210,7 +209,6 @@ pub(crate) fn execute(
         Direction::RollBack => roll_back_together(engines, &mut lead),
     };
     lead.finish();
-    suggestion::set_system(None);
     let run = whole_run(runs[0].recorder.journal.run_id()).to_string();
     let exit = summary::show(common, (&runs, &lead.followers), moved, (&state_dir, &run));
     let end = |(run, result): (ActiveRun, Option<RunResult>)| {
@@ -230,7 +228,6 @@ pub(crate) fn dry_run(moves: Moves, args: &RunArgs) -> CommandResult {
     print_order(&moves, args.format)?;
     let mut worst = Exit::Ok;
     for (share, answer) in moves.shares.into_iter().zip(answers) {
-        suggestion::set_system(Some(share.loaded.plan.system_name()));
         let args = RunArgs { answer, ..args.clone() };
         worst = worst.most_severe(start::start(&share.common, share.loaded, &args, None)?);
     }

@@ -63,7 +63,7 @@ pub(crate) fn place(
     records: &mut Vec<SystemRecord>,
 ) -> Result<Placement, Fatal> {
     let (contact, mut plan) =
-        (Contact::for_run(common, args)?.leaving_drills(), files.make_plan("status", None, None)?);
+        (Contact::for_run(common, args)?.leaving_drills(), files.make_plan(Procedure::Status, None, None)?);
     (plan.stages, plan.standby, plan.service) = Default::default();
     plan.proof.retain(|proof| !silent.contains(&proof.node));
     plan.nodes.retain(|node| !silent.contains(&node.name) && plan.all.contains(&node.name));
@@ -108,7 +108,7 @@ pub(crate) fn plan_failover(application: &Application, roles: &FailoverArgs, arg
         let common = GlobalArgs { outermost: outermost.clone(), ..system.turn().clone() };
         let (mut files, contact) = (load::files(&common, &args.set)?, Contact::for_run(&common, args)?);
         let attest = Vec::from_iter(args.answer.attest.iter().filter(|node| system.has_node(node)).cloned());
-        let mut own = files.make_plan("status", None, None)?.all;
+        let mut own = files.make_plan(Procedure::Status, None, None)?.all;
         own.sort();
         let has_its_nodes =
             |plan: &&Plan| plan.all.len() == own.len() && plan.all.iter().all(|node| own.contains(node));

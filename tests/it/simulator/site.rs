@@ -418,7 +418,7 @@ impl Site {
     pub fn follow(&self, command: &SuggestedCommand, manner: &Manner) {
         let order = match command.clone() {
             SuggestedCommand::Activate { node, .. } => Order::Activate(node),
-            SuggestedCommand::Deactivate(node) => Order::Deactivate(node),
+            SuggestedCommand::Deactivate { node, .. } => Order::Deactivate(node),
             SuggestedCommand::Run { node, .. } => Order::Rejoin(node),
             SuggestedCommand::Settle => Order::Settle,
             SuggestedCommand::Resume(run) => {

@@ -41,6 +41,11 @@ impl Plan {
         self.identity.as_ref().map_or("", Identity::short_name)
     }
 
+    /// The same, if it is a system of an application.
+    pub fn part_name(&self) -> Option<&str> {
+        Some(&self.identity.as_ref()?.part.as_ref()?.name)
+    }
+
     /// The index of the first step that clients notice. Before it, a failover only prepares.
     pub fn release_begins(&self) -> usize {
         let releases =

@@ -49,7 +49,7 @@ fn undecided_nodes(statuses: &PeerStatuses) -> Vec<(&str, &str)> {
 }
 
 /// A failover never resolves a split brain.
-fn refuse_two_active(statuses: &PeerStatuses) -> Result<(), FailoverRefusal> {
+pub fn refuse_two_active(plan: &Plan, statuses: &PeerStatuses) -> Result<(), FailoverRefusal> {
     let active = active_nodes(statuses);
     if active.len() < 2 {
         return Ok(());
@@ -60,7 +60,7 @@ fn refuse_two_active(statuses: &PeerStatuses) -> Result<(), FailoverRefusal> {
         format!("SPLIT BRAIN: {names} are active at once ({each})"),
         Hint::command(
             "decide which of them is right, and deactivate the other",
-            SuggestedCommand::Deactivate("NODE".into()),
+            SuggestedCommand::deactivate("NODE", plan.part_name()),
         ),
     )
 }
@@ -92,7 +92,6 @@ pub fn find_active_node(
     unplanned: bool,
     last: Option<&str>,
 ) -> Result<String, FailoverRefusal> {
-    refuse_two_active(statuses)?;
     let (active, undecided) = (active_nodes(statuses), undecided_nodes(statuses));
     let recorded = last;
     let last =
@@ -152,7 +151,7 @@ pub fn check_failover(plan: &Plan, statuses: &PeerStatuses, last: Option<&str>) 
         let why = format!("{other} is not inactive ({why}). That is a stray part of the service, or a SPLIT BRAIN");
         return refusal(why, Hint::command("see which, and what helps", SuggestedCommand::Status));
     }
-    refuse_two_active(statuses)?;
+    refuse_two_active(plan, statuses)?;
     if let Some((_, why)) = active.iter().find(|(n, _)| *n == to) {
         return Err(refuse_already_active(to, why));
     }

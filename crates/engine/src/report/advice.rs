@@ -117,7 +117,7 @@ pub(super) fn service_advice(cx: &Context, service: &ServiceState, verdict: Verd
 }
 
 fn second_node_advice(cx: &Context, service: &ServiceState) -> Vec<NextStep> {
-    let deactivate = |node: &str| SuggestedCommand::Deactivate(node.into());
+    let deactivate = |node: &str| SuggestedCommand::deactivate(node, cx.run.plan.part_name());
     let alive = cx.prover.status.iter().filter(|(_, status)| matches!(status, PeerStatus::Alive(_)));
     let mut lines: Vec<NextStep> = alive
         .map(|(node, _)| NextStep::command(format!("{node} MAY BE ACTIVE. Switch it off, or"), deactivate(node)))

@@ -131,7 +131,7 @@ fn advise_on_active_peers(cx: &mut Context, node: &str) {
         let first = format!("the rollback makes {node} active again. If {peer} may stop");
         // After any other run, a deactivation would supersede the one that is to be undone.
         if cx.run.plan.procedure == Procedure::Setup {
-            cx.run.add_hint(Hint::command(first, SuggestedCommand::Deactivate(peer.to_string())));
+            cx.run.add_hint(Hint::command(first, SuggestedCommand::deactivate(peer, cx.run.plan.part_name())));
         } else {
             cx.run.add_hint(format!("{first}, end by hand what was found there"));
         }

@@ -2,19 +2,21 @@
 
 use super::{Planner, RoleBindings};
 use crate::playbook::{Place, Stage};
+use hawiz_core::plan::Procedure;
 
 impl Planner<'_> {
     /// Collects the captures and roles of all stages, with those of used procedures.
     pub(super) fn collect_captures(&mut self, stages: &[Stage], cast: &RoleBindings) {
-        let mut todo: Vec<(String, &[Stage], Vec<String>)> =
+        let mut todo: Vec<(Procedure, &[Stage], Vec<Procedure>)> =
             vec![(cast.within[0].clone(), stages, cast.within.clone())];
         while let Some((proc, stages, within)) = todo.pop() {
             for stage in stages {
                 if let Some(used) = &stage.use_ {
-                    if !within.contains(&used.value)
-                        && let Some((_, more)) = self.pb.procedures.iter().find(|(n, _)| n.value == used.value)
+                    let used = Procedure::from(used.as_str());
+                    if !within.contains(&used)
+                        && let Some(more) = self.pb.procedure(&used)
                     {
-                        todo.push((used.value.clone(), more, [within.clone(), vec![used.value.clone()]].concat()));
+                        todo.push((used.clone(), more, [within.clone(), vec![used]].concat()));
                     }
                     continue;
                 }

@@ -18,7 +18,7 @@ use crate::playbook::{
 use crate::site::FenceDevice;
 use hawiz_core::catalog::{self, Action, Param, ParamList, ParamResolver};
 use hawiz_core::digest::{self, Part};
-use hawiz_core::plan::{self, Connection, Gate, Location, Look, Plan};
+use hawiz_core::plan::{self, Connection, Gate, Location, Look, Plan, Procedure};
 use hawiz_core::shell::{ShellCommand, StdinPart, scan};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
@@ -331,7 +331,8 @@ impl Planner<'_> {
         }
         if !decided.shipped.is_empty() {
             // These two also run without a failover, and one answers file serves for both.
-            let stands_alone = cast.within.iter().any(|procedure| procedure == "activate" || procedure == "deactivate");
+            let stands_alone =
+                cast.within.iter().any(|procedure| matches!(procedure, Procedure::Activate | Procedure::Deactivate));
             let roles = (!stands_alone || decided.reads_roles).then_some((&cast.from, &cast.to));
             decided.note(Part::Nodes, false, json!(["for", cast.target, roles]));
         }

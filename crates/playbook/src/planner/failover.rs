@@ -8,6 +8,7 @@ use super::node_set::NodeSet;
 use super::{Planner, RoleBindings};
 use crate::playbook::{Playbook, Stage};
 use crate::site::Site;
+use hawiz_core::plan::Procedure;
 
 /// `--from`, `--to`, `--unplanned`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -131,7 +132,7 @@ impl Planner<'_> {
             to,
             lost,
             default_on: "here",
-            within: vec!["failover".into()],
+            within: vec![Procedure::Failover],
             ..RoleBindings::default()
         };
         let wanted = [("from", &cast.from, exclusive || roles.unplanned), ("to", &cast.to, exclusive)];

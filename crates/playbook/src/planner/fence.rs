@@ -394,7 +394,7 @@ impl<'a> Planner<'a> {
         };
         let steps = self.power_off_steps(&node, &frame, cast);
         if steps.is_empty() {
-            if self.pb.procedure("inactive").is_none() {
+            if !self.pb.is_exclusive() {
                 self.error_no_device(span, &node);
             }
             return;

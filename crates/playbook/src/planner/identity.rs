@@ -36,7 +36,7 @@ impl Planner<'_> {
         identity.is_replicated = self.pb.standby().is_some();
         let all = self.group(self.pb.groups.first().map(|group| group.as_str()));
         // The order of the site file may change.
-        let Some(node) = all.iter().min().filter(|_| self.pb.procedure("inactive").is_some()) else { return identity };
+        let Some(node) = all.iter().min().filter(|_| self.pb.is_exclusive()) else { return identity };
         let [checks, changes] = ["inactive", "activate"].map(|procedure| self.steps_on(procedure, node, &all));
         let owned = |step: &Step| self.out.owned.get(&step.instance).cloned().unwrap_or_default();
         let exclusive: BTreeSet<_> = changes.iter().filter(|step| step.exclusive).flat_map(owned).collect();

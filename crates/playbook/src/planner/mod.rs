@@ -224,7 +224,7 @@ pub struct RoleBindings {
     /// Node on which steps without `on` run.
     default_on: &'static str,
     /// The current procedure and those that use it, to detect circles.
-    within: Vec<String>,
+    within: Vec<Procedure>,
 }
 
 /// A check that the stages of a used procedure inherit.
@@ -288,7 +288,7 @@ impl Planner<'_> {
         let own = pb.procedure(procedure.as_str());
         let default = if failover && own.is_none() { self.default_stages()? } else { Vec::new() };
         // For every exclusive system, `status` can show the active node.
-        let told = procedure == Procedure::Status && pb.procedure("inactive").is_some();
+        let told = procedure == Procedure::Status && pb.is_exclusive();
         if own.is_none() && !failover && !told {
             self.error_no_procedure(&procedure);
             return None;
@@ -299,7 +299,7 @@ impl Planner<'_> {
         if let Some(t) = &target {
             self.check_node_exists(t)?;
         }
-        let exclusive = pb.procedure("inactive").is_some();
+        let exclusive = pb.is_exclusive();
         if exclusive && all.len() < 2 && (procedure.activates() || procedure == Procedure::Deactivate) {
             self.require_peer();
         }
@@ -315,7 +315,7 @@ impl Planner<'_> {
                 all: all.clone(),
                 off: off.clone(),
                 default_on: if procedure == Procedure::Status { "all" } else { "target" },
-                within: vec![procedure.to_string()],
+                within: vec![procedure.clone()],
                 ..RoleBindings::default()
             }
         };
@@ -326,7 +326,7 @@ impl Planner<'_> {
         self.require_fence_agents(&mut stages);
         let mut proof = Vec::new();
         let (mut closing, mut undone) = (None, None);
-        if let Some(inactive) = pb.procedure("inactive").filter(|_| procedure != Procedure::Inactive) {
+        if let Some(inactive) = pb.procedure(Procedure::Inactive).filter(|_| procedure != Procedure::Inactive) {
             for node in proven.iter().filter(|n| Some(*n) != target.as_ref()) {
                 proof.push(self.proof(("inactive", inactive), node, &all, &cast));
             }
@@ -345,7 +345,7 @@ impl Planner<'_> {
         }
         let standby = self.standby_checks(&procedure, target.as_ref(), &all, &cast);
         let wakes = procedure.activates() && !looking;
-        let alive = match pb.procedure("alive").zip(target.as_deref()).filter(|_| exclusive && wakes) {
+        let alive = match pb.procedure(Procedure::Alive).zip(target.as_deref()).filter(|_| exclusive && wakes) {
             // Also for attested nodes: a sign of life overrides an attestation.
             Some((signs, to)) => {
                 proven.iter().filter(|n| *n != to).map(|n| self.liveness_checks(signs, n, to, &all)).collect()

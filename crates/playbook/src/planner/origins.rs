@@ -5,6 +5,7 @@
 use super::scope::Scope;
 use crate::playbook::Step;
 use hawiz_core::catalog::{self, Param, ParamList, ParamResolver};
+use hawiz_core::plan::Procedure;
 use hawiz_core::shell::{ShellCommand, Word};
 use serde::Serialize;
 use serde_json::Value as Json;
@@ -29,7 +30,7 @@ pub struct Origins {
     /// By the text of the command.
     calls: HashMap<Vec<u8>, Call>,
     /// By id, each with the procedures that led to it, the outermost first.
-    pub steps: HashMap<String, (Step, Vec<String>)>,
+    pub steps: HashMap<String, (Step, Vec<Procedure>)>,
 }
 
 impl Origins {

@@ -59,7 +59,7 @@ impl Planner<'_> {
             to: Some(to.to_string()),
             lost: Some(node.to_string()),
             default_on: "to",
-            within: vec!["alive".into()],
+            within: vec![Procedure::Alive],
             ..RoleBindings::default()
         };
         let steps = self.stages("alive", signs, &cast).into_iter().flat_map(|s| s.steps).collect();

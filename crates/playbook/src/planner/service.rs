@@ -22,16 +22,16 @@ impl Planner<'_> {
     pub(super) fn service_checks(&mut self, target: Option<&String>, cast: &RoleBindings) -> Vec<ServiceChecks> {
         let (pb, procedure) = (self.pb, &self.req.procedure);
         let stages: Vec<&Stage> =
-            pb.procedure("status").unwrap_or_default().iter().filter(|stage| stage.service).collect();
+            pb.procedure(Procedure::Status).unwrap_or_default().iter().filter(|stage| stage.service).collect();
         let source = cast.from.as_ref().filter(|_| cast.lost.is_none());
         let nodes: Vec<Option<&String>> = match procedure {
             _ if stages.is_empty() && self.site.service.is_empty() => Vec::new(),
-            Procedure::Status | Procedure::Activate | Procedure::Failover if pb.procedure("inactive").is_none() => {
+            Procedure::Status | Procedure::Activate | Procedure::Failover if !pb.is_exclusive() => {
                 vec![None]
             }
             Procedure::Status => cast.all.iter().map(Some).collect(),
             Procedure::Activate | Procedure::Failover => target.into_iter().chain(source).map(Some).collect(),
-            Procedure::Deactivate if pb.procedure("inactive").is_some() => target.into_iter().map(Some).collect(),
+            Procedure::Deactivate if pb.is_exclusive() => target.into_iter().map(Some).collect(),
             _ => Vec::new(),
         };
         let (decisions, missed) = (std::mem::take(&mut self.out.plan_decisions), self.world.take_missed());
@@ -52,7 +52,7 @@ impl Planner<'_> {
             lost: cast.lost.clone(),
             off: cast.off.clone(),
             default_on: "all",
-            within: vec!["status".into()],
+            within: vec![Procedure::Status],
             ..RoleBindings::default()
         };
         let mut checks = ServiceChecks { node: node.cloned(), steps: Vec::new(), ports: Vec::new() };

@@ -7,6 +7,7 @@ use super::scope::{Binding, Scope, StepLocation};
 use super::{InheritedConditions, Planner, RoleBindings, compile, steps};
 use crate::playbook::{Condition, GateDef, InputKind, Located, Stage};
 use hawiz_core::plan;
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::did_you_mean;
 
 impl Planner<'_> {
@@ -25,19 +26,19 @@ impl Planner<'_> {
     }
 
     fn expand_use(&mut self, stage: &Stage, used: &Located<String>, cast: &RoleBindings, out: &mut Vec<plan::Stage>) {
-        if cast.within.contains(&used.value) {
+        if cast.within.contains(&used.as_str().into()) {
             self.problem(&used.span, format!("`use = \"{}\"` goes round in a circle", used.value));
             return;
         }
         let own = self.pb.procedures.iter().find(|(n, _)| n.value == used.value);
-        let fence = used.value == "fence";
+        let fence = used.value == Procedure::Fence;
         if own.is_none() && !fence {
             let hint = did_you_mean(&used.value, self.pb.procedures.iter().map(|(n, _)| n.as_str()));
             self.problem(&used.span, format!("there is no procedure `{}`", used.value)).hint = hint;
             return;
         }
         let mut inner = cast.clone();
-        inner.within.push(used.value.clone());
+        inner.within.push(used.as_str().into());
         inner.phase = stage.phase.or(inner.phase);
         inner.on = stage.on.clone().or(inner.on);
         (inner.when, inner.done) =
@@ -83,7 +84,7 @@ impl Planner<'_> {
         let mut steps = Vec::new();
         self.out.stage_decisions = Default::default();
         // The lag is asked for only by name, because it may take a while.
-        for step in stage.steps.iter().filter(|step| !step.lag || self.req.procedure == plan::Procedure::Standby) {
+        for step in stage.steps.iter().filter(|step| !step.lag || self.req.procedure == Procedure::Standby) {
             if self.conditions_hold(&step.if_, &step.if_not) {
                 let before = self.problems.list.len();
                 self.step(&id, stage, step, cast, &mut steps);
@@ -111,7 +112,8 @@ impl Planner<'_> {
         }
         let phase = stage.phase.or(cast.phase);
         let of = cast.target.clone().filter(|_| cast.failover && phase.is_none());
-        let is_known = |procedure: &String| ["activate", "deactivate", "fence"].contains(&procedure.as_str());
+        let is_known =
+            |procedure: &Procedure| matches!(procedure, Procedure::Activate | Procedure::Deactivate | Procedure::Fence);
         let is_between = of.is_some() && !cast.within.iter().any(is_known);
         let owner = stage.owner.clone();
         let ((when, when_on), (done, done_on)) = (when.unzip(), done.unzip());

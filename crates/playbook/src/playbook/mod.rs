@@ -42,6 +42,7 @@ pub use shell_file::is_shell_file;
 pub use translation::{StageTexts, StepTexts, Translation};
 
 use hawiz_core::catalog::{Action, Check};
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal, Problem, Problems};
 use std::collections::HashSet;
 use std::ops::{Deref, Range};
@@ -423,7 +424,7 @@ impl Playbook {
         self.shipped.iter().find(|file| file.places.contains(&span.start))
     }
     /// Whether it has this procedure from a shipped playbook. A site's own one of that name may mean anything.
-    pub fn has_shipped(&self, procedure: &str) -> bool {
+    pub fn has_shipped(&self, procedure: Procedure) -> bool {
         self.procedures.iter().any(|(name, _)| name.value == procedure && self.shipped_at(&name.span).is_some())
     }
     /// The description of a function from a shell file, which may be empty. `None` for one of `[functions]`.
@@ -435,13 +436,19 @@ impl Playbook {
         ["_address", ".address}"].iter().any(|word| self.source.contains(word))
     }
     /// Returns the stages of a procedure.
-    pub fn procedure(&self, name: &str) -> Option<&[Stage]> {
-        self.procedures.iter().find(|(n, _)| n.value == name).map(|(_, stages)| stages.as_slice())
+    pub fn procedure(&self, name: impl AsRef<str>) -> Option<&[Stage]> {
+        self.procedures.iter().find(|(n, _)| n.value == name.as_ref()).map(|(_, stages)| stages.as_slice())
+    }
+    pub fn has(&self, procedure: Procedure) -> bool {
+        self.procedure(procedure).is_some()
+    }
+    /// Whether at most one node may be active.
+    pub fn is_exclusive(&self) -> bool {
+        self.has(Procedure::Inactive)
     }
     /// Whether it has a failover: its own, or the default one.
     pub fn has_failover(&self) -> bool {
-        let has = |name: &str| self.procedure(name).is_some();
-        has("failover") || has("activate") && has("deactivate")
+        self.has(Procedure::Failover) || self.has(Procedure::Activate) && self.has(Procedure::Deactivate)
     }
     /// Whether a procedure, or one that it uses, has a step that is not a check.
     pub fn has_changes(&self, name: &str) -> bool {
@@ -461,8 +468,8 @@ impl Playbook {
     }
     /// The checks that tell whether an inactive node is a standby. They need the other two procedures.
     pub fn standby(&self) -> Option<&[Stage]> {
-        self.procedure("inactive").and(self.procedure("rejoin"))?;
-        self.procedure("standby").filter(|_| !self.has_changes("standby"))
+        self.procedure(Procedure::Inactive).and(self.procedure(Procedure::Rejoin))?;
+        self.procedure(Procedure::Standby).filter(|_| !self.has_changes("standby"))
     }
     pub fn input(&self, name: &str) -> Option<&Input> {
         self.inputs.iter().find(|(n, _)| n.value == name).map(|(_, input)| input)

@@ -14,7 +14,7 @@ use super::{
 };
 use super::{phases, references, shared_steps};
 use hawiz_core::catalog::{Action, Check};
-use hawiz_core::plan::TrueOn;
+use hawiz_core::plan::{Procedure, TrueOn};
 use hawiz_core::problem::ProblemCause;
 use std::ops::Range;
 
@@ -192,7 +192,11 @@ fn stage(mut raw: RawStage, r: &mut Reader) -> Stage {
 
 /// The checks of the service run at any time and on their own, so they cannot depend on other steps.
 fn check_service_stage(at: &Range<usize>, raw: &RawStage, steps: &[Step], r: &mut Reader) {
-    if r.procedure != "status" || !raw.stage.given() && raw.use_.given() || raw.when.given() || raw.done.given() {
+    if r.procedure != Procedure::Status
+        || !raw.stage.given() && raw.use_.given()
+        || raw.when.given()
+        || raw.done.given()
+    {
         let hint = "it goes with a stage of `status` that has steps of its own, and no `when` or `done`";
         return r.error_with_hint(at, "`service = true` does not fit this stage", hint);
     }
@@ -413,13 +417,13 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     only("parallel", &raw.parallel.key, kind == StepKeys::Run && !tty, with);
     let is_plain = !tty && !raw.parallel.given() && !raw.when.given();
     only("chain", &raw.chain.key, kind == StepKeys::Run && is_plain, "`run` without `tty`, `parallel` and `when`");
-    let standby = r_procedure == "standby";
+    let standby = r_procedure == Procedure::Standby;
     let is_evidence = standby || ["inactive", "alive", "fence"].contains(&r_procedure.as_str());
     let with = "steps without `when`, outside `inactive`, `alive`, `standby` and `fence`";
     only("implied-by", &raw.implied_by.key, !is_evidence && !raw.when.given(), with);
     only("prefer", &raw.prefer.key, check && standby, "a `check` of `standby`");
     only("lag", &raw.lag.key, check && standby, "a `check` of `standby`");
-    only("alarm", &raw.alarm.key, check && r_procedure == "status", "a `check` of `status`");
+    only("alarm", &raw.alarm.key, check && r_procedure == Procedure::Status, "a `check` of `status`");
     only("exclusive", &raw.exclusive.key, !check, "`run` and `manual`; a `check` changes nothing");
     only("retry", &raw.retry.key, kind == StepKeys::Run, "`run`; a check is repeated with `within` and `every`");
     only("exits", &raw.exits.key, may_run_sh, "`run.sh` only");

@@ -7,14 +7,14 @@ use super::raw::RawStage;
 use super::reader::Reader;
 use super::{Condition, Located, OnFailure, OrderedTable, Stage, Step, StepKind};
 use hawiz_core::catalog::Action;
-use hawiz_core::plan::Phase;
+use hawiz_core::plan::{Phase, Procedure};
 use hawiz_core::problem::ProblemCause;
 use std::ops::Range;
 
 const STOPS: [&str; 2] = ["deactivate", "fence"];
 
 pub(super) fn check_stage(phase: &Located<Phase>, raw: &RawStage, steps: &[Step], r: &mut Reader) {
-    if r.procedure != "failover" {
+    if r.procedure != Procedure::Failover {
         r.error_with_hint(&phase.span, "`phase` outside `failover`", "write this stage below `[[failover]]`");
     }
     if let Some(used) =
@@ -36,7 +36,9 @@ pub(super) fn check_stage(phase: &Located<Phase>, raw: &RawStage, steps: &[Step]
 
 /// Puts the stages with a phase into the other stages of `failover`, or into the default ones if there are no others.
 pub(super) fn arrange(procedures: &mut OrderedTable<Vec<Stage>>, r: &mut Reader) {
-    let Some((name, stages)) = procedures.iter_mut().find(|(name, _)| name.value == "failover") else { return };
+    let Some((name, stages)) = procedures.iter_mut().find(|(name, _)| name.value == Procedure::Failover) else {
+        return;
+    };
     // A preparation that stands before the stop of the source keeps its place.
     let stop = first_use(stages, &STOPS).unwrap_or(0);
     let (mut phased, mut others) = (Vec::new(), Vec::new());

@@ -67,7 +67,7 @@ pub fn make_plan(
     plan.stages = first.into_iter().chain(activation).chain(service).chain([sandbox.last_stage()]).collect();
     let not_exercised = selection.not_exercised(drill.failover);
     let mut plan = Plan {
-        procedure: Procedure::from("drill"),
+        procedure: Procedure::Drill,
         drill: Some(Drill::Sandbox(SandboxDrill { not_exercised, refusals: drill.refusals, warnings: drill.warnings })),
         // The sandbox is no second active node, because nobody reaches it.
         exclusive: false,
