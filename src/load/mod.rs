@@ -24,7 +24,7 @@ use hawiz_core::spelling;
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_journal::trust;
 use hawiz_playbook::planner::{self, FailoverRequest, FileIndexes, PlanRequest};
-use hawiz_playbook::playbook::{FormerDefault, InputKind, InputValue, Located, Playbook};
+use hawiz_playbook::playbook::{InputKind, InputValue, Located, Playbook};
 use hawiz_playbook::site::{self, AnswersFile, Site};
 use std::cell::OnceCell;
 use std::ffi::OsString;
@@ -136,7 +136,7 @@ pub(crate) fn files(common: &GlobalArgs, inputs: &InputArgs) -> Result<LoadedFil
     let in_answers = answers.inputs.iter().map(|(name, value)| (name.value.clone(), input_value(&value.value)));
     let mut sets: Vec<_> = flags.into_iter().chain(in_answers).collect();
     let (Some(site), Some(playbook)) = (site, playbook) else { return Err(problems.into()) };
-    sets.extend(former_defaults(&playbook, &site, &answers));
+    sets.extend(hawiz_playbook::compat::release_f96a6bc::kept_defaults(&playbook, &site, &answers));
     this_machine::refuse_copied_site(&site)?;
     let this_machine = this_machine::find_this_machine(&site);
     let files = FileIndexes { playbook: playbook_index, site: site_index };
@@ -160,21 +160,6 @@ pub(crate) fn files(common: &GlobalArgs, inputs: &InputArgs) -> Result<LoadedFil
         identity: OnceCell::new(),
         is_only_shown: false,
     })
-}
-
-/// A new default must not bring a stage into a runbook that has no answer for it, nor into a playbook that replaces a stage of
-/// that procedure.
-fn former_defaults(playbook: &Playbook, site: &Site, answers: &AnswersFile) -> Vec<(String, Value)> {
-    let is_kept = |former: &FormerDefault| {
-        let lacks_gate = |file: &AnswersFile| {
-            let ids = Vec::from_iter(file.gates.iter().chain(&file.digests).map(|(id, _)| id.as_str()));
-            (file.plan.is_some() || !ids.is_empty()) && !ids.contains(&former.new_stage)
-        };
-        let procedure = former.new_stage.split_inclusive('/').next().unwrap_or_default();
-        site.inputs.iter().all(|(name, _)| name.value != former.input)
-            && (lacks_gate(answers) || playbook.left_out.iter().any(|id| id.starts_with(procedure)))
-    };
-    playbook.former_defaults().filter(is_kept).map(|former| (former.input.into(), former.value.into())).collect()
 }
 
 /// A value as `--set` would give it: list items on lines. A line end after a single item marks it as an

@@ -101,7 +101,7 @@ pub(crate) fn parse_playbook(
     let ends = files.iter().skip(1).map(|next| next.start).chain([usize::MAX]);
     for (file, end) in files.iter().zip(ends) {
         if let Some((path, name)) = builtin.iter().find(|(path, _)| *path == file.name) {
-            let (places, mut revisions) = (file.start..end, revisions(REVISIONS, name));
+            let (places, mut revisions) = (file.start..end, ShippedFile::revisions_in(REVISIONS, name));
             // `*` counts once, so that a function can move to another file without a new digest.
             revisions.retain(|(part, _)| part != "*" || !is_shell_file(path.trim_end_matches(BUILTIN_SUFFIX)));
             playbook.shipped.push(ShippedFile { name: name.to_string(), places, revisions });
@@ -118,15 +118,6 @@ fn builtin_name(path: &str, text: &[u8]) -> Option<&'static str> {
         .chain([&ROUTES])
         .find(|builtin| builtin.0 == name && builtin.1.as_bytes() == text)
         .map(|(name, _)| *name)
-}
-
-fn revisions(list: &str, playbook: &str) -> Vec<(String, u32)> {
-    let revision = |line: &str| {
-        let mut words = line.split_whitespace();
-        words.next().filter(|name| *name == playbook)?;
-        Some((words.next()?.to_string(), words.next()?.parse().ok()?))
-    };
-    list.lines().filter_map(revision).collect()
 }
 
 /// Path and text of a file that a playbook includes. A path starts in the folder of that playbook. A name means the playbook in the
@@ -191,6 +182,6 @@ mod tests {
     #[test]
     fn revisions_are_read_for_one_playbook() {
         let list = "# xcat * 9\nxcat activate/go 2  # why\nosmh * 3\n\nxcat functions.f 1\n";
-        assert_eq!(revisions(list, "xcat"), [("activate/go".into(), 2), ("functions.f".into(), 1)]);
+        assert_eq!(ShippedFile::revisions_in(list, "xcat"), [("activate/go".into(), 2), ("functions.f".into(), 1)]);
     }
 }

@@ -68,7 +68,8 @@ fn assert_none(found: Vec<String>, rule: &str) {
 }
 
 /// Parts that decide what is run. They get everything passed in, so tests can run them without a node.
-const CORE: [&str; 12] = [
+const CORE: [&str; 13] = [
+    "crates/core/src/compat",
     "crates/analysis/src",
     "crates/control",
     "crates/model",
@@ -213,7 +214,6 @@ const READS_TEXT: &[(&str, usize)] = &[
     ("src/runner/notify/delivery.rs", 5),
     ("src/runner/takeover.rs", 2),
     ("crates/core/src/plan/concerns.rs", 2),
-    ("crates/core/src/plan/digests.rs", 1),
     ("crates/core/src/plan/identity.rs", 1),
     ("crates/core/src/plan/mod.rs", 2),
     ("crates/core/src/plan/service.rs", 2),

@@ -7,6 +7,7 @@
 //! | [`records`] | events, and the states computed from them |
 //! | [`catalog`] | the ready-made checks and changes, with their shell functions |
 //! | [`plan`] | the plan: plain data |
+//! | [`compat`] | what the releases have stored, frozen |
 //! | [`suggestion`] | the commands that messages suggest |
 //! | [`problem`] | errors with place and hint; exit codes |
 //! | [`mask`] | removes secrets from all output |
@@ -17,6 +18,7 @@
 //! | [`shell`] | shell text: quoting, commands, scanning |
 
 pub mod catalog;
+pub mod compat;
 pub mod digest;
 pub mod escape;
 pub mod mask;

@@ -30,7 +30,6 @@ mod note;
 mod output;
 mod params;
 mod peer_guard;
-pub(crate) mod released;
 mod remote;
 mod resource;
 mod role_guard;

@@ -4,6 +4,7 @@
 //! Invariant: what has no marks, such as a lock of hawiz 0.1, may belong to any system.
 
 use super::Plan;
+use crate::compat::release_f96a6bc;
 use crate::digest;
 use crate::records::system_record::{DEVICES, SystemRecord};
 use serde::{Deserialize, Serialize};
@@ -89,15 +90,6 @@ pub fn are_related(keys: &[String], others: &[String]) -> bool {
 }
 
 impl Identity {
-    /// Without marks and objects, as hawiz 0.1 knew a system: by the name of its playbook.
-    pub fn released(playbook: &str, inputs: &[(String, crate::shell::Value)]) -> Identity {
-        let name = playbook.rsplit('/').next().unwrap_or_default().split(['.', ' ']).next().unwrap_or_default();
-        let own = inputs.iter().find(|(input, _)| input == "name" && playbook == "service.toml (in hawiz)");
-        let name = own.map_or(name.into(), |(_, own)| format!("{name}-{}", own.to_display()));
-        let record = name.chars().filter(|c| c.is_ascii_alphanumeric() || "-_".contains(*c)).collect();
-        Identity { record, ..Identity::default() }
-    }
-
     pub fn label(&self) -> &str {
         self.name.as_ref().unwrap_or(&self.record)
     }
@@ -170,7 +162,7 @@ impl Plan {
     /// The system whose record the plan keeps. `None` if several nodes may be active.
     pub fn system(&self) -> Option<Identity> {
         let playbook = self.sources.iter().find(|source| source.what == "playbook").filter(|_| self.exclusive)?;
-        let identity = self.identity.clone().unwrap_or_else(|| Identity::released(&playbook.path, &self.inputs));
+        let identity = self.identity.clone().unwrap_or_else(|| release_f96a6bc::identity(&playbook.path, &self.inputs));
         Some(identity).filter(|identity| !identity.record.is_empty())
     }
 

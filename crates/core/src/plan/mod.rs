@@ -10,7 +10,6 @@
 pub mod application;
 mod check;
 mod concerns;
-mod digests;
 pub mod drill;
 mod fact;
 mod failover;
@@ -25,9 +24,9 @@ mod step;
 pub mod time_limits;
 mod undeclared;
 
+pub use crate::compat::release_c39c871::{holds, plan_digest, stage_digest};
 pub use check::{Check, ComparisonRules, TrueOn};
 pub use concerns::brings;
-pub use digests::{holds, plan_digest, stage_digest};
 pub use fact::Fact;
 pub use failover::{DOWN, Failover, Fence, MAYBE_DOWN, PreflightSet, describe};
 pub use identity::{Identity, ObjectKind, Owned};

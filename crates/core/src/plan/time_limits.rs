@@ -1,7 +1,6 @@
 //! The time limits that a playbook does not name: those of fence agents, and those of the checks of a change.
 
 use crate::catalog::Deadlines;
-use crate::plan::{self, StepKind};
 use crate::shell::{Stdin, StdinPart};
 use std::time::Duration;
 
@@ -31,18 +30,4 @@ pub fn patience(stdin: Option<&Stdin>) -> Duration {
 /// more than ten minutes hangs.
 pub fn of_done(deadline: Option<Duration>) -> Duration {
     deadline.unwrap_or_default().clamp(Deadlines::default().look, Duration::from_secs(600))
-}
-
-/// Returns the steps as a gate's digest covers them: with the limits of hawiz 0.1, so that its answers files stay valid. `off` had
-/// 60 s, and the checks of each other change 30 s.
-pub(super) fn covered(steps: &[plan::Step]) -> Vec<plan::Step> {
-    let once = |s: &plan::Step| match &s.what {
-        StepKind::Check(_) => s.clone(),
-        StepKind::Change(c) if c.kind.is_fence() => match s.deadline == Some(patience(c.run.stdin.as_ref())) {
-            true => plan::Step { deadline: Some(DEADLINE), look_deadline: DEADLINE, ..s.clone() },
-            false => s.clone(),
-        },
-        _ => plan::Step { look_deadline: Deadlines::default().look, ..s.clone() },
-    };
-    steps.iter().map(once).collect()
 }

@@ -12,6 +12,7 @@ use super::inputs::node_default;
 use super::scope::{Binding, Scope, StepLocation};
 use super::steps::{location, shown_items};
 use super::{Planner, RoleBindings};
+use crate::compat::release_f96a6bc::covered_group;
 use crate::playbook::{
     Early, Located, LookDef, OnFailure, Parallel, Same, ShippedFile, Stage, Step, StepKind, UndoDef,
 };
@@ -40,6 +41,19 @@ pub(super) struct Decisions {
     shipped: BTreeSet<String>,
     /// A shipped script reads `$from` or `$to`.
     reads_roles: bool,
+    /// Of a stage: the decisions about its changes, and the revisions of what they run.
+    about_changes: Vec<String>,
+    /// Of a plan: its stages with a gate or a change.
+    pub changes: Vec<StageChanges>,
+}
+
+/// What a stage changes, whatever it checks.
+#[derive(Clone, PartialEq)]
+pub(crate) struct StageChanges {
+    pub stage: String,
+    pub is_unplanned: bool,
+    gate: Gate,
+    decisions: Vec<String>,
 }
 
 impl Decisions {
@@ -51,6 +65,7 @@ impl Decisions {
         self.list.extend(other.list);
         self.functions.extend(other.functions);
         self.shipped.extend(other.shipped);
+        self.changes.extend(other.changes);
     }
 
     pub fn digest(&self) -> String {
@@ -225,6 +240,7 @@ impl Planner<'_> {
         let (is_own, has_new_undo) =
             (file.is_none(), file.and_then(|file| revision(file, &format!("{id}.undo"))).is_some());
         let (world, decided) = (&self.world, &mut self.out.stage_decisions);
+        let first = decided.list.len();
         decided.note(Part::Steps, is_own, json!(["step", id, keys(step, is_own)]));
         if !items.is_empty() {
             decided.note(Part::Values, is_own, json!(["each", shown_items(items)]));
@@ -252,6 +268,9 @@ impl Planner<'_> {
                 }
             }
         });
+        if !matches!(step.what, StepKind::Check(_)) {
+            decided.about_changes.extend(decided.list[first..].iter().map(|(.., text)| text.clone()));
+        }
     }
 
     /// Notes `when` or `done` of the current stage. A shipped stage may have inherited it from one of the site's own.
@@ -327,7 +346,10 @@ impl Planner<'_> {
         if let Some((file, (procedure, stage))) = shipped.zip(written) {
             decided.shipped.insert(file.name.clone());
             let part = format!("{procedure}/{}", stage.ident().unwrap_or_default());
-            revision(file, &part).into_iter().for_each(|revision| decided.note(Part::Steps, false, revision));
+            if let Some(revision) = revision(file, &part) {
+                decided.about_changes.push(revision.to_string());
+                decided.note(Part::Steps, false, revision);
+            }
         }
         if !decided.shipped.is_empty() {
             // These two also run without a failover, and one answers file serves for both.
@@ -336,6 +358,7 @@ impl Planner<'_> {
             let roles = (!stands_alone || decided.reads_roles).then_some((&cast.from, &cast.to));
             decided.note(Part::Nodes, false, json!(["for", cast.target, roles]));
         }
+        let about_changes = std::mem::take(&mut decided.about_changes);
         let mut of_plan = decided.clone();
         if shipped.is_some() && stage.gate == Gate::Open && !stage.steps.iter().any(plan::Step::is_change) {
             // Nobody decides about the checks of a shipped playbook, so a release may add some.
@@ -344,6 +367,7 @@ impl Planner<'_> {
             of_plan.shipped.clear();
         } else {
             of_plan.note(Part::Steps, false, json!(["gate", stage.id, stage.gate]));
+            of_plan.changes.push(self.stage_changes(stage, cast, about_changes));
         }
         self.out.plan_decisions.extend(of_plan);
         if stage.gate == Gate::Open {
@@ -352,6 +376,18 @@ impl Planner<'_> {
         let is_whole_site = !decided.shipped.is_empty();
         self.note_site(&mut decided, is_whole_site);
         decided.digest()
+    }
+
+    fn stage_changes(&self, stage: &plan::Stage, cast: &RoleBindings, mut decisions: Vec<String>) -> StageChanges {
+        let mut parts = BTreeSet::from(["*".to_string()]);
+        for step in stage.steps.iter().filter(|step| step.is_change()) {
+            decisions.push(json!([step.instance, step.if_reachable, cast.target]).to_string());
+            step.for_commands(|command| parts.extend(command.functions.iter().map(|name| format!("functions.{name}"))));
+        }
+        let revisions =
+            self.pb.shipped.iter().flat_map(|file| &file.revisions).filter(|(part, _)| parts.contains(part));
+        decisions.extend(BTreeSet::from_iter(revisions.map(|revision| json!(revision).to_string())));
+        StageChanges { stage: stage.id.clone(), is_unplanned: cast.lost.is_some(), gate: stage.gate.clone(), decisions }
     }
 
     /// Ends the plan and returns its digest. Unlike a gate, it also covers how the nodes are entered and which are left out.
@@ -372,15 +408,6 @@ impl Planner<'_> {
         let digest = decided.digest();
         self.out.plan_decisions = decided;
         digest
-    }
-
-    /// `mariadb` and `valkey` had no groups when they were released, so their first one counts as none.
-    fn covered_group<'n>(&self, node: &'n plan::Node) -> Option<&'n String> {
-        let is_new = |first: &Located<String>| {
-            let is_of_release = |file: &ShippedFile| ["mariadb", "valkey"].contains(&file.name.as_str());
-            node.group.as_ref() == Some(&first.value) && self.pb.shipped_at(&first.span).is_some_and(is_of_release)
-        };
-        node.group.as_ref().filter(|_| !self.pb.groups.first().is_some_and(is_new))
     }
 
     fn is_own_function(&self, called: &str) -> bool {
@@ -417,7 +444,7 @@ impl Planner<'_> {
                     !default.is_some_and(|d| pb.shipped_at(&d.span).is_some() && node_default(d, node) == *value)
                 });
                 let vars: BTreeMap<_, _> = vars.map(|(var, value)| (var, value)).collect();
-                decided.note(Part::Nodes, true, json!(["vars", node.name, self.covered_group(node), vars]));
+                decided.note(Part::Nodes, true, json!(["vars", node.name, covered_group(pb, node), vars]));
             }
         }
         if !pb.left_out.is_empty() && !pb.shipped.is_empty() {

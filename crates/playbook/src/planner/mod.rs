@@ -89,6 +89,26 @@ pub fn make_plan(
     files: FileIndexes,
     problems: &mut Problems,
 ) -> Option<Plan> {
+    plan_with_decisions(pb, site, req, files, problems).map(|(plan, _)| plan)
+}
+
+/// Makes a plan that is to be compared with another one.
+pub(crate) fn plan_with_changes(
+    pb: &Playbook,
+    site: &Site,
+    req: &PlanRequest,
+) -> Option<(Plan, Vec<decisions::StageChanges>)> {
+    let files = FileIndexes { playbook: 0, site: NO_FILE };
+    plan_with_decisions(pb, site, req, files, &mut Problems::default()).map(|(plan, decided)| (plan, decided.changes))
+}
+
+fn plan_with_decisions(
+    pb: &Playbook,
+    site: &Site,
+    req: &PlanRequest,
+    files: FileIndexes,
+    problems: &mut Problems,
+) -> Option<(Plan, Decisions)> {
     let (mut plan, mut decided) = plan_once(pb, site, req, files, None, problems)?;
     if let (Some(roles), Some(of)) = (&req.roles, &mut plan.failover)
         && !roles.unplanned
@@ -107,7 +127,7 @@ pub fn make_plan(
             }
         }
     }
-    Some(plan)
+    Some((plan, decided))
 }
 
 /// Makes a plan for an analysis. It lacks the digests, and the unplanned failover that may replace it.

@@ -93,6 +93,8 @@ pub struct Playbook {
     pub shipped: Vec<ShippedFile>,
     /// The names in `without` of all includes.
     pub left_out: Vec<String>,
+    /// Takes the place of the shell library of the catalogue: see [`crate::compat`].
+    pub library: Option<std::sync::Arc<hawiz_core::catalog::Library>>,
 }
 
 /// A shipped playbook that is used or included by its name.
@@ -105,25 +107,15 @@ pub struct ShippedFile {
     pub revisions: Vec<(String, u32)>,
 }
 
-/// The default that an input of a shipped playbook had in a release, before the present one has brought a new stage.
-#[derive(Clone, Copy, Debug)]
-pub struct FormerDefault<'p> {
-    pub new_stage: &'p str,
-    pub input: &'p str,
-    pub value: &'p str,
-}
-
-impl Playbook {
-    /// From the revisions of the form `STAGE:INPUT=VALUE`.
-    pub fn former_defaults(&self) -> impl Iterator<Item = FormerDefault<'_>> {
-        let parts = self.shipped.iter().flat_map(|file| &file.revisions);
-        parts.filter_map(|(part, _)| {
-            let (new_stage, (input, value)) =
-                part.split_once(':').and_then(|(id, rest)| Some((id, rest.split_once('=')?)))?;
-            let is_shipped =
-                |(name, _): &(Located<String>, Input)| name.value == input && self.shipped_at(&name.span).is_some();
-            self.inputs.iter().any(is_shipped).then_some(FormerDefault { new_stage, input, value })
-        })
+impl ShippedFile {
+    /// The revisions of one playbook in a list like `playbooks/revisions.txt`.
+    pub fn revisions_in(list: &str, playbook: &str) -> Vec<(String, u32)> {
+        let revision = |line: &str| {
+            let mut words = line.split_whitespace();
+            words.next().filter(|name| *name == playbook)?;
+            Some((words.next()?.to_string(), words.next()?.parse().ok()?))
+        };
+        list.lines().filter_map(revision).collect()
     }
 }
 

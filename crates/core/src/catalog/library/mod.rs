@@ -74,7 +74,11 @@ pub struct Library {
 
 impl Library {
     pub fn read() -> Library {
-        let functions: Vec<Function> = FILES.iter().flat_map(|text| split(text)).collect();
+        Library::of_files(&FILES)
+    }
+
+    pub fn of_files(files: &[&'static str]) -> Library {
+        let functions: Vec<Function> = files.iter().flat_map(|text| split(text)).collect();
         let by_name: BTreeMap<&str, usize> = functions.iter().enumerate().map(|(i, f)| (f.name, i)).collect();
         Library { functions, by_name }
     }

@@ -1,7 +1,7 @@
-//! The shell text of the catalogue as the digests of commands cover it: without lines that are newer than a release and make no
-//! other change. So the answers files of that release stay valid.
+//! The lines that the shell text of the catalogue has gained between 6ea3ec7 and c092caba. The digests of commands leave them
+//! out, so that the answers files of 6ea3ec7 stayed valid. Later lines are not listed.
 
-use super::DISK;
+use crate::catalog::DISK;
 use crate::shell::{ShellCommand, Value};
 
 /// Lines that only report an error better or sooner.
@@ -26,11 +26,11 @@ const REPLACED: [(&str, &str); 2] = [
 ];
 
 /// Whether the digests cover this function.
-pub fn is_covered(function: &str) -> bool {
+pub(super) fn is_covered(function: &str) -> bool {
     !function.starts_with(DISK)
 }
 
-pub fn remove_flushes(command: &mut ShellCommand) {
+pub(super) fn remove_flushes(command: &mut ShellCommand) {
     if !command.functions.iter().all(|name| is_covered(name)) {
         command.functions.retain(|name| is_covered(name));
         command.text = covered_text(&command.text);
@@ -38,7 +38,7 @@ pub fn remove_flushes(command: &mut ShellCommand) {
 }
 
 /// Flushes are left out too.
-pub fn covered_text(text: &Value) -> Value {
+pub(super) fn covered_text(text: &Value) -> Value {
     let counts = |line: &&[u8]| {
         let line = line.trim_ascii();
         !ONLY_MESSAGE.iter().any(|known| line == known.as_bytes()) && !line.starts_with(b"_disk_flush ")

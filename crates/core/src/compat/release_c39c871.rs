@@ -1,12 +1,12 @@
-//! Digests of the commands of a plan and of its stages. They show that a stored plan is whole. Answers files have the digests of
-//! the planner's `decisions`; those of older versions have these.
+//! The digests of commands, which c39c871 has introduced. Each release verifies a stored plan by them, so every plan has them. The
+//! answers files of c39c871 and 6ea3ec7 name them too.
 //!
-//! Invariant: a digest covers everything that a node or an operator sees, and nothing about the files from which the plan was made.
 //! Invariant: the same commands have the same digest in every version.
 
-use super::time_limits;
-use crate::catalog::released::{covered_text, is_covered, remove_flushes};
+use super::release_6ea3ec7::{covered_text, is_covered, remove_flushes};
+use crate::catalog::Deadlines;
 use crate::digest;
+use crate::plan::time_limits::{DEADLINE, patience};
 use crate::plan::{self, Plan, StepKind, Undo};
 use crate::shell::Value;
 use std::collections::HashSet;
@@ -39,7 +39,7 @@ pub fn stage_digest(plan: &Plan, stage: &plan::Stage) -> String {
     let mut called = HashSet::new();
     stage.for_commands(|c| called.extend(&c.functions));
     let functions = covered_functions(plan, |name| called.contains(name));
-    let mut steps = time_limits::covered(&stage.steps);
+    let mut steps = with_released_limits(&stage.steps);
     for step in &mut steps {
         let StepKind::Change(change) = &mut step.what else { continue };
         let undo = if let Undo::Run(command) = &mut change.undo { Some(command) } else { None };
@@ -51,4 +51,18 @@ pub fn stage_digest(plan: &Plan, stage: &plan::Stage) -> String {
 fn covered_functions(plan: &Plan, is_called: impl Fn(&String) -> bool) -> Vec<(&String, Value)> {
     let covered = plan.functions.iter().filter(|(name, _)| is_called(name) && is_covered(name));
     covered.map(|(name, text)| (name, covered_text(text))).collect()
+}
+
+/// Returns the steps as a gate's digest covers them: with the limits of this release, so that its answers files stay valid. `off` had
+/// 60 s, and the checks of each other change 30 s.
+fn with_released_limits(steps: &[plan::Step]) -> Vec<plan::Step> {
+    let once = |s: &plan::Step| match &s.what {
+        StepKind::Check(_) => s.clone(),
+        StepKind::Change(c) if c.kind.is_fence() => match s.deadline == Some(patience(c.run.stdin.as_ref())) {
+            true => plan::Step { deadline: Some(DEADLINE), look_deadline: DEADLINE, ..s.clone() },
+            false => s.clone(),
+        },
+        _ => plan::Step { look_deadline: Deadlines::default().look, ..s.clone() },
+    };
+    steps.iter().map(once).collect()
 }
