@@ -323,6 +323,7 @@ fn walk(dir: &Path) -> (f64, f64) {
         from: None,
         unplanned: false,
         plan: plan.digest.clone(),
+        plan_hash: None,
         title: plan.title.clone(),
         sources: Vec::new(),
         stages: Vec::new(),

@@ -150,6 +150,7 @@ pub fn run_started_event(plan: &Plan, run: &str, comment: Option<String>) -> Eve
         from: plan.source().map(String::from),
         unplanned: plan.lost_node().is_some(),
         plan: plan.digest.clone(),
+        plan_hash: Some(plan.content_hash()),
         title: plan.title.clone(),
         sources: plan.sources.iter().map(|s| relative(&s.path)).collect(),
         stages: plan.stages.iter().map(|s| s.title.clone()).collect(),

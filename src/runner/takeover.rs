@@ -89,7 +89,7 @@ pub fn find(common: &GlobalArgs, node: &str, run: Option<String>, can_be_finishe
     }
     refuse_if_locked(&mut fleet, &reachable, &run)?;
     let mut control_hosts = Vec::new();
-    let digest = first.plan.digest.clone();
+    let hash = first.plan.content_hash();
     let mut newest = (first, node.to_string());
     for (name, fetched) in reachable.iter().zip(fleet.fetch_replicas(&reachable, &run)) {
         let fetched = match fetched {
@@ -107,7 +107,7 @@ pub fn find(common: &GlobalArgs, node: &str, run: Option<String>, can_be_finishe
             continue;
         }
         match Replica::read(&run, &fetched.plan, &fetched.journals) {
-            Ok(replica) if replica.plan.digest != digest => return Err(different_plans_error(&run, node, name)),
+            Ok(replica) if replica.plan.content_hash() != hash => return Err(different_plans_error(&run, node, name)),
             Ok(replica) if replica.knows_more_than(&newest.0.records) => {
                 notes.push(format!("{name} has newer records of this run than {}", newest.1));
                 newest = (replica, name.clone());

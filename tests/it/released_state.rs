@@ -105,6 +105,15 @@ fn each_run_is_listed_shown_and_reported_with_all_its_records() {
     }
 }
 
+#[test]
+fn an_edited_disk_function_is_found_although_the_run_has_no_hash() {
+    let cluster = unpacked(&testkit::project().join("tests/data/released-c092caba/mariadb"));
+    let run = sorted(&cluster.dir.join("control-host/runs")).into_iter().rfind(|path| path.is_dir()).unwrap();
+    let text = std::fs::read_to_string(run.join("plan.json")).unwrap();
+    std::fs::write(run.join("plan.json"), text.replace(r#"["_disk_sync","  #"#, r#"["_disk_sync","  id #"#)).unwrap();
+    cluster.hawiz(&["--state-dir", "control-host", "show", "--verify", name(&run)]).exits_with(7).prints("was changed");
+}
+
 /// The stored state folders, and the end of a site file whose nodes have them.
 fn nodes_of(cluster: &TestCluster) -> (Vec<PathBuf>, String) {
     let mut nodes = sorted(&cluster.dir.join("nodes"));

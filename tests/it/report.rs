@@ -61,6 +61,7 @@ fn started(plan: &Plan) -> Event {
         from: plan.source().map(String::from),
         unplanned: false,
         plan: plan.digest.clone(),
+        plan_hash: None,
         title: plan.title.clone(),
         sources: Vec::new(),
         stages: Vec::new(),

@@ -212,6 +212,49 @@ fn a_dry_run_says_what_is_left_to_do_or_to_undo_and_changes_nothing() {
     web.hawiz(&["rollback", "--dryrun"]).exits_with(0).prints("has changed since this run began");
 }
 
+/// The pointer to each text in a document.
+fn texts_in(value: &serde_json::Value, pointer: String) -> Vec<String> {
+    match value {
+        serde_json::Value::String(_) => vec![pointer],
+        serde_json::Value::Array(items) => {
+            items.iter().zip(0..).flat_map(|(item, at)| texts_in(item, format!("{pointer}/{at}"))).collect()
+        }
+        serde_json::Value::Object(fields) => fields
+            .iter()
+            .flat_map(|(key, item)| texts_in(item, format!("{pointer}/{}", key.replace('/', "~1"))))
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+#[test]
+fn no_edit_of_a_stored_plan_is_verified_resumed_or_taken_over() {
+    let writes = "name = 'Write'\nrun.sh = 'echo 1 | _disk_write \"$w/f\"; test -e \"$w/go\"'\nundo.sh = 'true'\n";
+    let cluster = TestCluster::new(&one_node(&[writes]));
+    cluster.write_one_node_site();
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6);
+    cluster.write_file("w/go", "");
+    let run = &cluster.runs()[0];
+    let read = |name: &str| fs::read(cluster.dir.join(format!("here/runs/{run}/{name}"))).expect("it is stored");
+    let (plan, journal): (serde_json::Value, _) =
+        (serde_json::from_slice(&read("plan.json")).unwrap(), [read("journal.jsonl")]);
+    let edited = |pointer: &str| {
+        let mut plan = plan.clone();
+        let text = plan.pointer_mut(pointer).unwrap();
+        *text = format!("{}\n_disk_flush x", text.as_str().unwrap()).into();
+        plan.to_string()
+    };
+    let mut accepted = texts_in(&plan, String::new());
+    accepted.retain(|pointer| hawiz_journal::journal::Replica::read(run, edited(pointer).as_bytes(), &journal).is_ok());
+    assert_eq!(accepted, ["/sources/0/path", "/sources/1/path"]);
+
+    let at = plan["functions"].as_array().unwrap().iter().position(|function| function[0] == "_disk_write").unwrap();
+    cluster.write_file(&format!("here/runs/{run}/plan.json"), &edited(&format!("/functions/{at}/1")));
+    for command in ["show --verify", "report", "resume --dryrun", "resume --yes", "rollback --yes"] {
+        cluster.hawiz(&Vec::from_iter(command.split(' '))).exits_with(7).prints("was changed");
+    }
+}
+
 #[test]
 fn a_changed_record_is_found_and_older_journals_are_no_mistake() {
     let cluster = TestCluster::new(&one_node(&[&step("One", "")]));

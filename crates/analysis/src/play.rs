@@ -201,6 +201,7 @@ fn started(plan: &Plan, run: String) -> Event {
         from: plan.source().map(String::from),
         unplanned: plan.lost_node().is_some(),
         plan: plan.digest.clone(),
+        plan_hash: None,
         title: String::new(),
         sources: Vec::new(),
         stages: Vec::new(),

@@ -248,6 +248,7 @@ pub fn started() -> Event {
         from: None,
         unplanned: false,
         plan: "e3b0".into(),
+        plan_hash: None,
         title: "xCAT management node".into(),
         sources: vec!["./hawiz.toml".into()],
         stages: vec!["activate/ask".into(), "activate/do".into()],

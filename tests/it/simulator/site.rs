@@ -319,6 +319,7 @@ impl Site {
             from: plan.source().map(String::from),
             unplanned: plan.lost_node().is_some(),
             plan: plan.digest.clone(),
+            plan_hash: None,
             title: String::new(),
             sources: Vec::new(),
             stages: Vec::new(),

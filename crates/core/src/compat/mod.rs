@@ -4,5 +4,6 @@
 //! Invariant: these modules are frozen. A change of the catalogue or of a playbook needs no change here.
 
 mod release_6ea3ec7;
+pub mod release_c092caba;
 pub mod release_c39c871;
 pub mod release_f96a6bc;

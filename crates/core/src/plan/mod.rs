@@ -5,7 +5,6 @@
 //!
 //! Invariant: a plan is runnable. The planner ([`hawiz_playbook::planner`]) has checked every name, id,
 //! reference and script in it.
-//! Invariant: the digest covers everything that a node receives.
 
 pub mod application;
 mod check;
@@ -13,6 +12,7 @@ mod concerns;
 pub mod drill;
 mod fact;
 mod failover;
+mod hash;
 pub mod identity;
 mod look;
 mod node;
@@ -170,7 +170,7 @@ pub struct Plan {
     /// Its part in `hawiz drill`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<drill::Drill>,
-    /// Covers all fields above that a node receives.
+    /// The digest of its commands, as each release computes it. [`Plan::content_hash`] covers more.
     pub digest: String,
     /// The digest of what the operator decided about the whole plan. Empty in plans of older versions.
     #[serde(default, skip_serializing_if = "String::is_empty")]

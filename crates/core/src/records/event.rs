@@ -225,6 +225,9 @@ pub enum Event {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         unplanned: bool,
         plan: String,
+        /// [`crate::plan::Plan::content_hash`]. Runs of older versions have none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        plan_hash: Option<String>,
         title: String,
         /// The files that were read.
         sources: Vec<String>,

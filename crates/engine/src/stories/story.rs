@@ -348,6 +348,7 @@ impl Story {
                     from: None,
                     unplanned: false,
                     plan: "d1".into(),
+                    plan_hash: None,
                     title: "A story".into(),
                     sources: Vec::new(),
                     stages: Vec::new(),

@@ -173,6 +173,13 @@ impl Journal {
         Ok((plan, read::records(&text, run_id)?.records))
     }
 
+    /// The same for a plan whose commands are to be run. Fails if it was changed.
+    pub fn load_verified(state: &Path, run_id: &str) -> Result<(Plan, Vec<Record>), Fatal> {
+        let (plan, records) = Journal::load(state, run_id)?;
+        read::check_plan_matches(&plan, &records, run_id)?;
+        Ok((plan, records))
+    }
+
     /// Searches for a record that was changed, removed or inserted. Fails if the plan was changed.
     pub fn verify(state: &Path, run_id: &str) -> Result<Integrity, Fatal> {
         state_dir::check_private(state)?;

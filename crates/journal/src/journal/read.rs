@@ -8,6 +8,7 @@
 
 use super::{JOURNAL, PLAN, holder};
 use crate::trust::read_error;
+use hawiz_core::compat::release_c092caba::has_released_disk_functions;
 use hawiz_core::plan::holds;
 use hawiz_core::plan::{self, Plan};
 use hawiz_core::problem::{Exit, Fatal};
@@ -153,8 +154,15 @@ pub(super) fn check_plan_matches(plan: &Plan, records: &[Record], run: &str) -> 
         Some(Event::RunStarted { plan: digest, .. }) if *digest != plan.digest => {
             Err(damage_error(run, format!("{PLAN} has the digest {}, but {digest} was started", plan.digest)))
         }
+        Some(Event::RunStarted { plan_hash, .. }) if !has_hash(plan, plan_hash.as_deref()) => {
+            Err(damage_error(run, format!("{PLAN} was changed after the run began")))
+        }
         _ => Ok(()),
     }
+}
+
+fn has_hash(plan: &Plan, recorded: Option<&str>) -> bool {
+    recorded.map_or_else(|| has_released_disk_functions(plan), |hash| hash == plan.content_hash())
 }
 
 /// Fails if the plan is not the one that was started, or does not have the contents of its digest.

@@ -17,7 +17,6 @@ use super::durable::DurableWriter;
 use super::order::Counter;
 use super::{JOURNAL, Journal, PLAN, lock, read, state_dir};
 use hawiz_core::plan::Plan;
-use hawiz_core::plan::holds;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::{Event, Record};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
@@ -128,19 +127,23 @@ impl Replica {
         }
         // A newer format is refused with its version, as in a journal.
         read::records(&lines, run)?;
-        read::check_plan_matches(&plan, &records, run)?;
-        // After a takeover the plan may have the connections of the other control host.
-        let has_moved = records.iter().any(|r| matches!(&r.event, Event::RunResumed { taken: Some(_), .. }));
-        if !holds(&plan, !has_moved) {
-            let why = format!("the digest of its plan is {}, but that is not the digest of what it holds", plan.digest);
-            return Err(Fatal::new(Exit::NotReady, format!("the copy of run `{run}` was changed: {why}"))
-                .hint("nothing was run; another node may have a copy that is whole"));
+        if read::check_plan_is_whole(&plan, &records, run).is_err() {
+            let text = format!("the copy of run `{run}` was changed: its plan is not the one that was started");
+            return Err(
+                Fatal::new(Exit::NotReady, text).hint("nothing was run; another node may have a copy that is whole")
+            );
         }
         Ok(Replica { plan, records, lines })
     }
 
     pub fn knows_more_than(&self, records: &[Record]) -> bool {
         knowledge(&self.records) > knowledge(records)
+    }
+
+    /// The records from which [`Journal::adopt`] lets the run continue. `own`: those of this control host.
+    pub fn newest_records(&self, mut own: Vec<Record>) -> Vec<Record> {
+        own.truncate(confirmed_until(&own));
+        if self.knows_more_than(&own) { self.records.clone() } else { own }
     }
 
     /// Returns the time of the last record and who made it.
