@@ -83,7 +83,7 @@ fn typed_flags() -> Option<GlobalArgs> {
 }
 
 fn nodes(common: &GlobalArgs) -> Option<Vec<String>> {
-    let site = load::site(common, &mut Problems::default(), &mut Vec::new()).ok()?.0?;
+    let (site, _) = load::SiteFile::read(common).ok()?.parse(&mut Problems::default())?;
     Some(site.nodes.into_iter().map(|(name, _)| name.value).collect())
 }
 
@@ -96,7 +96,7 @@ fn procedures(common: &GlobalArgs) -> Option<Vec<String>> {
 }
 
 fn runs(common: &GlobalArgs) -> Option<Vec<String>> {
-    let all = journal::runs(&journal::state_dir(common.state_dir.as_deref()).ok()?).ok()?;
+    let all = journal::runs(&common.state_dir().ok()?).ok()?;
     Some(all.into_iter().take(MOST_RUNS).map(|run| run.id).collect())
 }
 

@@ -43,9 +43,9 @@ pub struct GlobalArgs {
     /// Only this system of an application [default: all systems of the site file]
     #[arg(long, global = true, value_name = "SYSTEM", hide_short_help = true)]
     pub only: Option<String>,
-    /// Set if `only` is one turn of a command for the whole application: the system that makes the checks of `[service]`.
-    #[arg(skip)]
-    pub outermost: Option<String>,
+    /// The folder in which hawiz was started. Relative paths begin there, also after a run has left it.
+    #[arg(skip = std::env::current_dir().unwrap_or_default())]
+    pub folder: PathBuf,
     /// Playbook, as a file or a name from `hawiz playbooks` [default: the one in the site file]
     #[arg(long, global = true, value_name = "PLAYBOOK", hide_short_help = true)]
     pub playbook: Option<String>,
@@ -411,7 +411,7 @@ pub struct StatusArgs {
     pub set: InputArgs,
     #[command(flatten)]
     pub wait: WaitArgs,
-    /// End with a separate exit code for each state, from 20 to 29; docs/reference/commands.md lists them
+    /// End with a separate exit code for each state, from 20 to 31; docs/reference/commands.md lists them
     #[arg(long)]
     pub exit_code_per_state: bool,
 }

@@ -1,125 +1,81 @@
 //! `hawiz failover`: finds the source and the target, then runs the procedure.
+//!
+//! [`hawiz_control::roles`] chooses the nodes that the operator has not named.
 
 use crate::cli::{FailoverArgs, GlobalArgs, RunArgs};
 use crate::console::{CommandResult, is_interactive, output_format, print_wrapped, warn};
-use crate::load::application::Application;
-use crate::load::{self, LoadedFiles};
-use crate::runner::fleet::connect_fleet;
-use crate::runner::last_proof::{self, Means};
-use crate::runner::login_prompts::answers_from_environment;
-use crate::runner::roles::{Contact, make_plan, way_back};
+use crate::load::LoadedSite;
+use crate::runner::last_proof::TestKind;
+use crate::runner::plans::{Planning, SystemPlan};
+use crate::runner::roles::way_back;
 use crate::runner::series::has_ended_well;
-use crate::runner::start::{self, can_return};
-use crate::runner::together::{self, Share};
+use crate::runner::start::can_return;
 use crate::runner::{LIVENESS_TIMEOUT, fencing, readiness};
 use crate::ui::OutputFormat;
 use crate::ui::layout::without_numbers;
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::{Identity, Procedure};
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::neighbours::active_on;
 use hawiz_core::records::redundancy::MemberState;
-use hawiz_core::records::system_record::SystemRecord;
-use hawiz_journal::journal::{self};
-use std::path::Path;
 use std::time::Duration;
 
-pub(super) fn run(common: &GlobalArgs, roles: &FailoverArgs, limit: Option<Duration>, args: &RunArgs) -> CommandResult {
-    let mut files = load::files(common, &args.set)?;
-    let contact = Contact::for_run(common, args)?;
-    let (mut loaded, fleet) = make_plan(common, &mut files, roles, &args.set, &contact, &args.answer.attest)?;
-    if limit.is_some() && !can_return(&loaded.plan) {
-        let text = "`--rollback-after` needs a system with one active node, and this playbook has no `inactive`";
-        return Err(Fatal::new(Exit::Usage, text).hint("leave it out; `hawiz rollback` undoes a run"));
-    }
-    loaded.rollback_after = limit.or(loaded.rollback_after);
-    let is_other = |name: &&str| Some(*name) != common.only.as_deref();
-    for other in files.site.system_names().into_iter().filter(is_other).filter(|name| files.site.is_tied_to(name)) {
-        warn(&format!("warning: {other} does not move, and must be on the same node. To move all, leave out --only"));
-    }
-    if !args.dryrun && !args.answer.yes && !is_interactive() {
-        loaded.way_back = way_back(&mut files, &loaded.plan);
-    }
-    if !args.dryrun {
-        fencing::ask_devices(common, &files, &mut loaded, &args.answer.attest)?;
-    }
-    if args.dryrun {
-        return start::start(common, loaded, args, fleet);
-    }
-    drop(fleet);
-    let shows_standbys = loaded.plan.is_replicated_failover() && output_format(common) == OutputFormat::Term;
-    let (site_folder, lost) = (loaded.site_folder.clone(), loaded.plan.lost_node().map(String::from));
-    let mut ended = start::run(common, loaded, args)?;
-    last_proof::record(&files, &mut ended, Means::Failover);
-    let exit = ended.result.exit;
-    let is_shown = has_ended_well(exit) && output_format(common) != OutputFormat::Json;
-    if let Some(from) = roles.from.as_ref().filter(|_| is_shown && lost.is_none()) {
-        let records = readiness::nodes(&mut ended.fleet).records(std::slice::from_ref(from));
-        print_remaining(from, std::slice::from_ref(files.identity()), &records);
-    }
-    drop(ended.fleet);
-    if shows_standbys && is_shown {
-        // The run has its result, whatever comes of this.
-        let _ = show_standbys(common, &mut files, &site_folder, lost, "");
-    }
-    Ok(exit)
-}
-
-/// The same for an application.
-pub(super) fn run_together(
-    application: &Application,
-    roles: &FailoverArgs,
-    limit: Option<Duration>,
-    args: &RunArgs,
-) -> CommandResult {
-    let mut moves = together::plan_failover(application, roles, args)?;
-    for share in &mut moves.shares {
-        share.loaded.rollback_after = limit.or(share.loaded.rollback_after);
-    }
-    if args.dryrun {
-        return together::dry_run(moves, args);
-    }
-    let exit = together::start(application, &mut moves, args, Means::Failover)?.exit;
-    if has_ended_well(exit) && output_format(&application.common) == OutputFormat::Term {
-        for Share { common, files, loaded, .. } in &mut moves.shares {
-            if loaded.plan.is_replicated_failover() {
-                let (lost, system) = (loaded.plan.lost_node().map(String::from), loaded.plan.system_name());
-                let _ = show_standbys(common, files, &loaded.site_folder, lost, &format!("{system}: "));
-            }
+pub(super) fn run(site: &LoadedSite, roles: &FailoverArgs, limit: Option<Duration>, args: &RunArgs) -> CommandResult {
+    let common = &site.common;
+    let mut run = Planning::for_run(site, args)?.plan(&Procedure::Failover, roles, &args.set)?;
+    for SystemPlan { files, loaded, .. } in &mut run.systems {
+        if limit.is_some() && !can_return(&loaded.plan) && !loaded.plan.is_joint() {
+            let text = "`--rollback-after` needs a system with one active node, and this playbook has no `inactive`";
+            return Err(Fatal::new(Exit::Usage, text).hint("leave it out; `hawiz rollback` undoes a run"));
+        }
+        loaded.rollback_after = limit.or(loaded.rollback_after);
+        if !args.dryrun && !args.answer.yes && !is_interactive() {
+            loaded.way_back = way_back(files, &loaded.plan);
         }
     }
-    if let Some(from) = roles.from.as_ref().filter(|_| has_ended_well(exit))
-        && output_format(&application.common) != OutputFormat::Json
-    {
-        let moved = Vec::from_iter(moves.shares.iter().map(|share| share.files.identity().clone()));
-        print_remaining(from, &moved, &moves.records);
+    let selected = &site.whole.site;
+    for other in selected.system_names().into_iter().filter(|name| selected.is_colocated_with(name)) {
+        warn(&format!("warning: {other} does not move, and must be on the same node. To move all, leave out --only"));
     }
-    Ok(exit)
-}
-
-/// An operator who empties a host must know what is left there, also of other sites.
-fn print_remaining(node: &str, moved: &[Identity], records: &[SystemRecord]) {
-    let left = active_on(node, moved, &Vec::from_iter(records));
-    if !left.is_empty() {
-        warn(&format!("note: still recorded as active on {node}: {}", left.join(", ")));
+    if args.dryrun {
+        return run.dry_run(common, args);
     }
+    fencing::ask_devices(common, &mut run, &args.answer.attest)?;
+    let ended = run.start(common, args, TestKind::Failover)?;
+    if !has_ended_well(ended.exit) || output_format(common) == OutputFormat::Json {
+        return Ok(ended.exit);
+    }
+    for (system, mut ended) in run.systems.iter().zip(ended.systems.into_iter().flatten()) {
+        if let Some(from) =
+            roles.from.as_ref().filter(|from| run.records.is_empty() && system.loaded.plan.is_source(from))
+        {
+            run.records = readiness::nodes(&mut ended.fleet).records(std::slice::from_ref(from));
+        }
+    }
+    if let Some(from) = &roles.from {
+        // An operator who empties a host must know what is left there, also of other sites.
+        let left = active_on(from, &run.identities(), &Vec::from_iter(&run.records));
+        if !left.is_empty() {
+            warn(&format!("note: still recorded as active on {from}: {}", left.join(", ")));
+        }
+    }
+    for system in &run.systems {
+        if system.loaded.plan.is_replicated_failover() && output_format(common) == OutputFormat::Term {
+            // The run has its result, whatever comes of this.
+            let _ = show_standbys(common, system);
+        }
+    }
+    Ok(ended.exit)
 }
 
 /// After a failover the operator wants to know whether there is still a standby.
-fn show_standbys(
-    common: &GlobalArgs,
-    files: &mut LoadedFiles,
-    site: &Path,
-    lost: Option<String>,
-    prefix: &str,
-) -> Result<(), Fatal> {
+fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemPlan) -> Result<(), Fatal> {
     let mut plan = files.make_plan(Procedure::Status, None, None)?;
     plan.stages.clear();
     for proofs in [&mut plan.proof, &mut plan.standby] {
-        proofs.retain(|proof| Some(&proof.node) != lost.as_ref());
+        proofs.retain(|proof| loaded.plan.lost_node() != Some(&proof.node));
     }
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
-    let mut fleet = connect_fleet(&plan, site, &state_dir, answers_from_environment());
+    let mut fleet = readiness::read_only_fleet(common, loaded)?;
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
     fleet.limit_wait(&nodes, LIVENESS_TIMEOUT);
     for member in readiness::inspect(&plan, &mut fleet, true).members {
@@ -130,7 +86,7 @@ fn show_standbys(
         };
         let evidence =
             Some(without_numbers(&member.evidence)).filter(|text| !text.is_empty()).map(|text| format!(": {text}"));
-        print_wrapped(&format!("  {prefix}{} {role}{}", member.node, evidence.unwrap_or_default()));
+        print_wrapped(&format!("  {} {role}{}", loaded.plan.with_system(&member.node), evidence.unwrap_or_default()));
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The subcommands, one file each.
 //!
-//! Invariant: all files are read before the first change, because a run works from `/`.
+//! Invariant: a command reads its files once, before the first change, and gets them as a [`LoadedSite`].
 
 mod check;
 mod demo;
@@ -12,6 +12,7 @@ mod nodes;
 mod notify;
 mod plan;
 mod playbooks;
+mod procedure;
 mod renew;
 mod report;
 mod resume;
@@ -25,15 +26,16 @@ mod unlock;
 mod validate;
 mod wizard;
 
-use crate::cli::{self, Cli, ColorArg, Command, FailoverArgs, GlobalArgs, WaitArgs, completions, manual};
-use crate::console::{CommandResult, color_mode, is_interactive, wrap_error};
-use crate::load::application::Application;
-use crate::runner::Direction;
-use crate::runner::series::each_system;
-use crate::runner::{invocation, start, together};
+use crate::cli::{
+    self, Cli, ColorArg, Command, FailoverArgs, GlobalArgs, InputArgs, RunArgs, WaitArgs, completions, manual,
+};
+use crate::console::{color_mode, is_interactive, wrap_error};
+use crate::load::LoadedSite;
+use crate::runner::invocation;
 use crate::ui::{Emphasis, Style};
 use clap::error::{ContextKind, ContextValue};
 use clap::{FromArgMatches, Parser};
+use hawiz_control::resume::Direction;
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion;
@@ -127,71 +129,14 @@ fn execute_in_demo(outer: &GlobalArgs, argv: Vec<OsString>, invocation: String) 
     }
 }
 
-/// Runs a command for the systems of an application. `None` if the site has one, or if the command finds them itself.
-fn dispatch_to_systems(common: &GlobalArgs, command: &Command) -> Result<Option<Exit>, Fatal> {
-    let with = |run: &dyn Fn(&Application) -> CommandResult| Application::of(common)?.as_ref().map(run).transpose();
-    let check = |all: &Application, procedure: &str, roles: &FailoverArgs, inputs: &cli::InputArgs| {
-        check::run_together(all, procedure, roles, inputs, WaitArgs::default(), false)
-    };
-    match command {
-        Command::Activate(args) => with(&|all| together::run_procedure(all, "activate", args)),
-        Command::Deactivate(args) => with(&|all| together::run_procedure(all, "deactivate", args)),
-        Command::Failover { target, roles, rollback_after, go } => with(&|all| {
-            let roles = FailoverArgs { to: roles.to.clone().or(target.clone()), ..roles.clone() };
-            failover::run_together(all, &roles, *rollback_after, go)
-        }),
-        Command::Drill(args) => with(&|all| drill::run_together(all, args)),
-        Command::Setup { nodes, finish, go } => with(&|all| {
-            setup::run_together(all, nodes, *finish, go, |roles, inputs| check(all, "failover", roles, inputs))
-        }),
-        Command::Uninstall { nodes, dryrun, answer } => with(&|all| {
-            uninstall::run_together(
-                all,
-                nodes,
-                &cli::RunArgs { dryrun: *dryrun, answer: answer.clone(), ..Default::default() },
-            )
-        }),
-        Command::Run { procedure, go } => with(&|all| match Procedure::from(procedure.as_str()) {
-            Procedure::Status | Procedure::Inactive => check(all, procedure, &FailoverArgs::default(), &go.set),
-            Procedure::Failover => failover::run_together(all, &FailoverArgs::default(), None, go),
-            _ => together::run_procedure(all, procedure, go),
-        }),
-        Command::Plan { procedure, roles, set, renew: true, attest, .. } => with(&|all| {
-            let (set, node) = (all.inputs(set)?, set.on.as_deref().or(roles.from.as_deref()));
-            each_system(&all.with_procedure(procedure, node)?, false, |common, _| {
-                renew::run(common, procedure, roles, &set, attest.clone())
-            })
-        }),
-        Command::Plan { procedure, roles, set, format, .. } => {
-            with(&|all| plan::run_together(all, procedure, roles, set, *format))
-        }
-        Command::Check { procedure, strict, roles, set, wait } => with(&|all| {
-            check::run_together(all, procedure.as_deref().unwrap_or("activate"), roles, set, *wait, *strict)
-        }),
-        Command::Settle { close: Some(node), reason, .. } => with(&|all| {
-            each_system(&all.on(None)?, true, |common, _| {
-                settle::close(common, node, reason.as_deref().unwrap_or_default())
-            })
-        }),
-        Command::Settle { node, answer, answers, reason, close: None } => {
-            with(&|all| settle::run_together(all, node.as_deref(), answer, answers.as_deref(), reason.as_deref()))
-        }
-        Command::Unlock { node, reason, wait, stop } => {
-            with(&|all| unlock::run_together(all, node, reason, *wait, *stop))
-        }
-        Command::Notify { .. } => with(&|all| notify::test(all.systems[all.systems.len() - 1].turn())),
-        _ => Ok(None),
-    }
-}
-
 /// Runs a command and returns its exit code.
 fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
     if matches!(command, Command::Activate(_) | Command::Deactivate(_)) {
         wizard::offer_site_file(common, |args| init::write_files(common, args))?;
     }
-    if let Some(result) = dispatch_to_systems(common, &command).transpose() {
-        return result.map(Exit::code);
-    }
+    // The process needs no memory back before it ends, and freeing a large playbook takes time.
+    let site = |inputs: &InputArgs| LoadedSite::read(common, inputs).map(|site| Box::leak(Box::new(site)));
+    let no_values = &InputArgs::default();
     let result = match command {
         Command::Wizard => wizard::run(common, status::overview),
         Command::Demo { dir, yes, command } => match demo::run(common, dir.as_deref(), yes, &command)? {
@@ -199,57 +144,60 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
             demo::Next::Hawiz { argv, invocation } => return Ok(execute_in_demo(common, argv, invocation)),
         },
         Command::Init(args) => wizard::lead_on(common, &args, &init::write_files(common, &args)?),
-        Command::Activate(args) => start::run_procedure(common, "activate", &args),
-        Command::Deactivate(args) => start::run_procedure(common, "deactivate", &args),
+        Command::Activate(args) => procedure::run(site(&args.set)?, &Procedure::Activate, &args),
+        Command::Deactivate(args) => procedure::run(site(&args.set)?, &Procedure::Deactivate, &args),
         Command::Failover { target, roles, rollback_after, go } => {
-            failover::run(common, &FailoverArgs { to: roles.to.or(target), ..roles }, rollback_after, &go)
+            failover::run(site(&go.set)?, &FailoverArgs { to: roles.to.or(target), ..roles }, rollback_after, &go)
         }
-        Command::Drill(args) => drill::run(common, args),
-        Command::Setup { nodes, finish, go } => setup::run(common, &nodes, finish, &go, |roles, inputs| {
-            check::run(common, "failover", roles, inputs, WaitArgs::default(), false)
+        Command::Drill(args) => drill::run(site(&args.set)?, &args),
+        Command::Setup { nodes, finish, go } => setup::run(site(&go.set)?, &nodes, finish, &go, |site, roles| {
+            check::run(site, &Procedure::Failover, roles, no_values, WaitArgs::default(), false)
         }),
         Command::Uninstall { nodes, dryrun, answer } => {
-            uninstall::run(common, &nodes, &cli::RunArgs { dryrun, answer, ..Default::default() })
+            uninstall::run(site(no_values)?, &nodes, &RunArgs { dryrun, answer, ..RunArgs::default() })
         }
-        Command::Run { procedure, go } => match Procedure::from(procedure.as_str()) {
-            Procedure::Status | Procedure::Inactive => {
-                check::run(common, &procedure, &FailoverArgs::default(), &go.set, WaitArgs::default(), false)
+        Command::Run { procedure, go } => match Procedure::from(procedure) {
+            checks @ (Procedure::Status | Procedure::Inactive) => {
+                check::run(site(&go.set)?, &checks, &FailoverArgs::default(), &go.set, WaitArgs::default(), false)
             }
-            Procedure::Failover => failover::run(common, &FailoverArgs::default(), None, &go),
-            _ => start::run_procedure(common, &procedure, &go),
+            Procedure::Failover => failover::run(site(&go.set)?, &FailoverArgs::default(), None, &go),
+            other => procedure::run(site(&go.set)?, &other, &go),
         },
-        // Its exit code may tell the state of the system.
+        // It may be for several sites, and its exit code may tell their state.
         Command::Status(args) => return status::run(common, &args),
         Command::Plan { procedure, roles, set, renew: true, attest, .. } => {
-            renew::run(common, &procedure, &roles, &set, attest)
+            let file = renew::AnswersText::read(&set)?;
+            renew::run(site(&set)?, file, &procedure.into(), &roles, &set, &attest)
         }
-        Command::Plan { procedure, roles, set, format, .. } => plan::run(common, &procedure, &roles, &set, format),
+        Command::Plan { procedure, roles, set, format, .. } => {
+            plan::run(site(&set)?, &procedure.into(), &roles, &set, format)
+        }
         Command::Check { procedure, strict, roles, set, wait } => {
-            check::run(common, procedure.as_deref().unwrap_or("activate"), &roles, &set, wait, strict)
+            check::run(site(&set)?, &procedure.map_or(Procedure::Activate, Procedure::from), &roles, &set, wait, strict)
         }
-        Command::Nodes(wait) => nodes::run(common, wait),
+        Command::Nodes(wait) => nodes::run(LoadedSite::current(common).as_ref()?, wait),
         Command::Resume { run, from, dryrun, answer, sets, answers } => {
-            let (from, answers, sets) = (from.as_deref(), answers.as_deref(), sets.as_slice());
-            let direction = Direction::Run;
-            resume::run(common, ResumeRequest { direction, run, from, dryrun, answer: &answer, answers, sets })
+            let request = ResumeRequest { direction: Direction::Run, run, from, dryrun, answer, answers, sets };
+            resume::run(common, &LoadedSite::current(common), &request)
         }
         Command::Rollback { run, from, dryrun, answer, answers } => {
-            let (from, answers) = (from.as_deref(), answers.as_deref());
-            let direction = Direction::RollBack;
-            resume::run(common, ResumeRequest { direction, run, from, dryrun, answer: &answer, answers, sets: &[] })
+            let (direction, sets) = (Direction::RollBack, Vec::new());
+            let request = ResumeRequest { direction, run, from, dryrun, answer, answers, sets };
+            resume::run(common, &LoadedSite::current(common), &request)
         }
         Command::Settle { close: Some(node), reason, .. } => {
-            settle::close(common, &node, reason.as_deref().unwrap_or_default())
+            settle::close(site(no_values)?, &node, reason.as_deref().unwrap_or_default())
         }
         Command::Settle { node, answer, answers, reason, close: None } => {
-            settle::run(common, node, &answer, answers.as_deref(), reason.as_deref())
+            let site = site(&InputArgs { answers, ..InputArgs::default() })?;
+            settle::run(site, node.as_deref(), &answer, reason.as_deref())
         }
-        Command::Unlock { node, reason, wait, stop } => unlock::run(common, &node, &reason, wait, stop),
+        Command::Unlock { node, reason, wait, stop } => unlock::run(site(no_values)?, &node, &reason, wait, stop),
         Command::Runs { last, all } => runs::list(common, last, all),
         Command::Show { run, verify: true, .. } => runs::verify(common, run),
         Command::Show { run, follow, .. } => runs::show(common, run, follow),
         Command::Report(args) => report::run(common, args),
-        Command::Notify { .. } => notify::test(common),
+        Command::Notify { .. } => notify::test(site(no_values)?),
         Command::Validate { file, deep } => validate::run(common, file.as_deref(), deep),
         Command::Playbooks => playbooks::run(),
         Command::Schema { what } => schema::run(what),

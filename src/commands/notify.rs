@@ -1,15 +1,14 @@
 //! `hawiz notify --test`: sends a test message to each receiver, and says what became of it.
 
-use crate::cli::{GlobalArgs, InputArgs};
 use crate::console::{CommandResult, print_wrapped};
-use crate::load;
+use crate::load::LoadedSite;
 use crate::runner::notify::{Delivery, message};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::{Actor, user_of};
 use hawiz_playbook::site::NotifyEvent;
 
-pub(super) fn test(common: &GlobalArgs) -> CommandResult {
-    let files = load::files(common, &InputArgs::default())?;
+pub(super) fn test(site: &LoadedSite) -> CommandResult {
+    let files = site.outermost().files()?;
     let receivers = Delivery::of_site(&files.site);
     if receivers.is_empty() {
         return Err(Fatal::new(Exit::Usage, "the site file has no receiver of messages")

@@ -6,7 +6,7 @@
 
 use crate::cli::{GlobalArgs, ReportArgs, ReportFormatArg};
 use crate::console::{CommandResult, print_bytes, warn};
-use crate::load;
+use crate::load::LoadedSite;
 use crate::runner::last_proof::LastProof;
 use crate::runner::run_selection::{of_current_site, select_recorded, with_others};
 use crate::runner::secret_values::{known_secrets, mask_texts};
@@ -42,8 +42,10 @@ pub(super) fn run(common: &GlobalArgs, args: ReportArgs) -> CommandResult {
                 Some([there, back]) => Ok(RunReport { way_back: Some(Box::new(load(&back)?)), ..load(&there)? }),
                 None => load(run),
             };
-            let reports =
-                with_others(common, &state_dir, &run).iter().map(with_way_back).collect::<Result<Vec<_>, Fatal>>()?;
+            let reports = with_others(common.only.as_deref(), &state_dir, &run)
+                .iter()
+                .map(with_way_back)
+                .collect::<Result<Vec<_>, Fatal>>()?;
             let mut all = reports.iter().flat_map(|report| report.way_back.as_deref().into_iter().chain([report]));
             (RunReport::render_all(&reports, format), all.all(|run| run.evidence.problem.is_none()))
         }
@@ -101,15 +103,16 @@ fn of_period(common: &GlobalArgs, since: DateTime<Utc>, until: DateTime<Utc>) ->
     if until < since {
         return Err(Fatal::new(Exit::Usage, "the period ends before it begins").hint("check --since and --until"));
     }
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+    let state_dir = common.state_dir()?;
     let text = |time: DateTime<Utc>| time.to_rfc3339_opts(SecondsFormat::Secs, true);
+    let site = LoadedSite::current(common);
     let mut report = PeriodReport {
         format: 1,
         since: text(since),
         until: text(until),
         failovers: Vec::new(),
         drills: Vec::new(),
-        last_proof: load::files(common, &Default::default()).ok().and_then(|files| LastProof::load(&state_dir, &files)),
+        last_proof: site.as_ref().ok().and_then(|site| LastProof::load(&state_dir, &site.whole.files().ok()?)),
         unreadable: Vec::new(),
         of_other_sites: 0,
     };
@@ -123,7 +126,7 @@ fn of_period(common: &GlobalArgs, since: DateTime<Utc>, until: DateTime<Utc>) ->
             && parse_time(&run.started).is_some_and(|time| (since..=until).contains(&time))
     });
     let of_all_sites = runs.len();
-    let runs = of_current_site(common, runs);
+    let runs = of_current_site(common, &site, runs);
     report.of_other_sites = of_all_sites - runs.len();
     for run in runs.iter().rev() {
         match of_run(&state_dir, &run.id) {

@@ -2,6 +2,7 @@
 
 use crate::cli::{GlobalArgs, OutputArg};
 use crate::console::{CommandResult, color_mode, local_time, print, verbosity};
+use crate::load::LoadedSite;
 use crate::runner::install_signals;
 use crate::runner::run_selection::{of_current_site, select_recorded, with_others};
 use crate::runner::series::print_system;
@@ -27,12 +28,12 @@ use std::time::Duration;
 const LONGEST_NAME: usize = 18;
 
 pub(super) fn list(common: &GlobalArgs, most: Option<usize>, all_sites: bool) -> CommandResult {
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+    let state_dir = common.state_dir()?;
     let mut runs = journal::runs(&state_dir)?;
     let is_table = common.output.map_or_else(|| std::io::stdout().is_terminal(), |output| output == OutputArg::Term);
     let recorded = runs.len();
     if is_table && !all_sites {
-        runs = of_current_site(common, runs);
+        runs = of_current_site(common, &LoadedSite::current(common), runs);
     }
     let of_other_sites = recorded - runs.len();
     runs.truncate(most.unwrap_or(usize::MAX));
@@ -129,7 +130,7 @@ fn print_lines(runs: &[RunSummary]) {
 /// Runs a command for the run of each system that has taken part in this one.
 fn each_run(common: &GlobalArgs, run: Option<String>, command: impl Fn(&Path, &str) -> CommandResult) -> CommandResult {
     let (state_dir, run) = select_recorded(common, run)?;
-    let runs = with_others(common, &state_dir, &run);
+    let runs = with_others(common.only.as_deref(), &state_dir, &run);
     runs.iter().try_fold(Exit::Ok, |worst, run| {
         if runs.len() > 1 {
             print_system(common, &run[whole_run(run).len() + 1..]);

@@ -5,51 +5,80 @@
 //!
 //! [`hawiz_control::clean_up`] decides what is done about each.
 
-use crate::cli::{AnswerArgs, GlobalArgs, InputArgs, RunArgs};
+use crate::cli::{AnswerArgs, GlobalArgs, RunArgs};
 use crate::console::{CommandResult, color_mode, ends_with, is_interactive, print, print_wrapped, warn};
-use crate::load::application::{Application, System};
-use crate::load::{self, LoadedPlan};
+use crate::load::{LoadedPlan, LoadedSite, System};
 use crate::prompt::terminal::Terminal;
 use crate::prompt::{Answer, Prompter, Question};
-use crate::runner::last_proof::Means;
 use crate::runner::login_prompts::LoginPrompter;
+use crate::runner::plans::{RunPlan, SystemPlan};
 use crate::runner::readiness::{self, read_only_fleet};
-use crate::runner::series::each_system;
+use crate::runner::series::{each_system, has_ended_well, run_on};
 use crate::runner::situation::{self, newest_replica};
-use crate::runner::together::{self, Moves, Share};
-use crate::runner::{preview, start, takeover};
+use crate::runner::{preview, takeover};
 use crate::ui::Style;
 use anyhow::Context;
 use hawiz_control::Situation;
+use hawiz_control::application::in_order;
 use hawiz_control::clean_up::{self, CleanUp, Closing};
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::Plan;
 use hawiz_core::plan::application::whole_run;
+use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::Actor;
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::system_record::{Debt, DebtKind};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
-use hawiz_journal::journal::{self, Journal};
+use hawiz_journal::journal::Journal;
 use hawiz_nodes::session::Fleet;
-use std::path::Path;
 
 /// The shortest text that counts as a reason, in characters: longer than `yes`, `no` or `?`.
 const MIN_REASON: usize = 4;
 
-pub(super) fn run(
-    common: &GlobalArgs,
-    node: Option<String>,
+pub(super) fn run(site: &LoadedSite, node: Option<&str>, answer: &AnswerArgs, reason: Option<&str>) -> CommandResult {
+    // A node that has left the site may still have a pending clean-up.
+    let systems = in_order(&Procedure::Settle, site.on(node).or_else(|_| site.on(None))?);
+    let first = if systems.len() > 1 { deactivate_jointly(site, &systems, node, answer)? } else { Exit::Ok };
+    if !has_ended_well(first) {
+        return Ok(first);
+    }
+    Ok(first.most_severe(each_system(&systems, true, |system| settle(system, node, answer, reason))?))
+}
+
+/// If several systems have a node to deactivate, their runs have one question.
+fn deactivate_jointly(
+    site: &LoadedSite,
+    systems: &[&System],
+    node: Option<&str>,
     answer: &AnswerArgs,
-    answers: Option<&Path>,
-    reason: Option<&str>,
 ) -> CommandResult {
-    let common = &load::with_absolute_paths(common);
-    let answers = answers.and_then(|f| std::path::absolute(f).ok());
-    let loaded = load::plan(common, "status", &InputArgs::default())?;
+    let (mut run, mut args) = (RunPlan::default(), RunArgs { answer: answer.clone(), ..RunArgs::default() });
+    for system in systems {
+        let (situation, files) = (situation::present(system)?, system.files()?);
+        let is_selected =
+            |debt: &&Debt| debt.owes == DebtKind::Deactivation && node.is_none_or(|node| debt.node == node);
+        if let Some(debt) = situation.work.debts.iter().find(is_selected)
+            && let CleanUp::Run(procedure) = situation.clean_up(debt)
+        {
+            let loaded = files.load_plan(procedure, Some(debt.node.clone()), None)?;
+            args.comment = Some(format!("pending clean-up of run {}", whole_run(&debt.run)));
+            run.systems.push(SystemPlan { files, loaded, fleet: None });
+        }
+    }
+    let exit = if run.systems.len() > 1 { run.joined(site).carry_out(&site.common, &args)? } else { Exit::Ok };
+    // A system that is not ready must not keep the others from their clean-up.
+    Ok(if exit == Exit::NotReady { Exit::Ok } else { exit })
+}
+
+fn status_plan(system: &System) -> Result<LoadedPlan, Fatal> {
+    system.files()?.without_answers().load_plan(Procedure::Status, None, None)
+}
+
+fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Option<&str>) -> CommandResult {
+    let (common, loaded) = (&system.common, status_plan(system)?);
     let mut fleet = read_only_fleet(common, &loaded)?;
     let reachable = greet(&loaded.plan, &mut fleet);
-    let selected = reachable.iter().filter(|name| node.as_ref().is_none_or(|node| node == *name));
+    let selected = reachable.iter().filter(|name| node.is_none_or(|node| node == *name));
     let had_sandbox = remove_sandboxes(common, selected, &mut fleet)?;
     if loaded.plan.system().is_none() {
         if had_sandbox {
@@ -59,11 +88,11 @@ pub(super) fn run(
         return Err(Fatal::new(Exit::Usage, text));
     }
     let mut debts = load_debts(&loaded, &reachable, fleet)?;
-    let place = node.as_ref().filter(|_| !debts.is_empty()).map(|node| format!(" on {node}")).unwrap_or_default();
-    debts.retain(|debt| node.as_ref().is_none_or(|node| debt.node == *node));
+    let place = node.filter(|_| !debts.is_empty()).map(|node| format!(" on {node}")).unwrap_or_default();
+    debts.retain(|debt| node.is_none_or(|node| debt.node == *node));
     if debts.is_empty() {
         // A node that has left the site may still have debts.
-        node.as_ref().map_or(Ok(()), |node| check_node_exists(&loaded.plan, node))?;
+        node.map_or(Ok(()), |node| check_node_exists(&loaded.plan, node))?;
         print(&format!("no clean-up is pending{place}\n"));
         return Ok(Exit::Ok);
     }
@@ -76,25 +105,25 @@ pub(super) fn run(
         if is_interactive() { print_wrapped(&text) } else { warn(&text) }
     }
     debts.sort_by_key(|debt| debt.owes != DebtKind::Deactivation);
+    let files = system.files()?.without_answers();
     let (mut worst, mut to_close) = (Exit::Ok, Vec::new());
     for debt in debts {
         // The clean-up before it may have changed the situation, or have ended this one too.
-        let situation = &situation::present(common, &InputArgs::default())?;
+        let situation = &situation::present(system)?;
         if !situation.work.debts.contains(&debt) {
             continue;
         }
-        let set = InputArgs { on: Some(debt.node.clone()), answers: answers.clone(), ..InputArgs::default() };
         let comment = Some(format!("pending clean-up of run {}", debt.run));
-        let args = RunArgs { set, answer: answer.clone(), comment, ..RunArgs::default() };
+        let args = RunArgs { answer: answer.clone(), comment, ..RunArgs::default() };
         let is_back = reason.is_none() && reachable.contains(&debt.node);
         if let Some(active) =
-            situation.active_node().filter(|active| is_back && is_missed_by_router(common, &debt, active))
+            situation.active_node().filter(|active| is_back && clean_up::is_missed_by_router(&files, &debt, active))
         {
-            worst = worst.most_severe(start::run_procedure(common, "activate", &preview::on(active, &args))?);
+            worst = worst.most_severe(run_on(system, &Procedure::Activate, Some(active), &args)?);
             continue;
         }
         let exit = match (situation.clean_up(&debt), reason) {
-            (CleanUp::Run(procedure), _) => start::run_procedure(common, procedure.as_str(), &args)?,
+            (CleanUp::Run(procedure), _) => run_on(system, &procedure, Some(&debt.node), &args)?,
             (CleanUp::Obstacle(text), _) => {
                 print_wrapped(&text);
                 Exit::NotReady
@@ -104,8 +133,10 @@ pub(super) fn run(
                 to_close.push((debt, reason.to_string()));
                 continue;
             }
-            (CleanUp::Step, None) => match undo_of(common, &debt, situation)? {
-                Some(undo) => start::run(common, undo, &args)?.result.exit,
+            (CleanUp::Step, None) => match undo_of(system, &debt, situation)? {
+                Some(loaded) => {
+                    RunPlan::from(SystemPlan { files: files.clone(), loaded, fleet: None }).carry_out(common, &args)?
+                }
                 None => {
                     let reason = ask_how_settled(common, &debt)?;
                     let exit = if reason.is_some() { Exit::Ok } else { Exit::Declined };
@@ -123,54 +154,6 @@ pub(super) fn run(
     Ok(worst)
 }
 
-/// The same for an application. The clean-ups that are runs have one question, and the outermost system is the first.
-pub(super) fn run_together(
-    application: &Application,
-    node: Option<&str>,
-    answer: &AnswerArgs,
-    answers: Option<&Path>,
-    reason: Option<&str>,
-) -> CommandResult {
-    let set = application.inputs(&InputArgs { answers: answers.map(Path::to_path_buf), ..InputArgs::default() })?;
-    let mut args = RunArgs { set, answer: answer.clone(), ..RunArgs::default() };
-    // A node that has left the site may still have debts.
-    let systems = Vec::from_iter(application.on(node).or_else(|_| application.on(None))?.into_iter().rev());
-    let (mut moves, mut worst) = (Moves::default(), Exit::Ok);
-    for system in &systems {
-        let (common, situation) = (system.turn().clone(), situation::present(system.turn(), &InputArgs::default())?);
-        let is_meant = |debt: &&Debt| debt.owes == DebtKind::Deactivation && node.is_none_or(|node| debt.node == node);
-        let Some(debt) = situation.work.debts.iter().find(is_meant) else { continue };
-        if let CleanUp::Run(procedure) = situation.clean_up(debt) {
-            let mut files = load::files(&common, &args.set)?;
-            let loaded = files.load_plan(procedure, Some(debt.node.clone()), None)?;
-            args.comment = Some(format!("pending clean-up of run {}", whole_run(&debt.run)));
-            moves.shares.push(Share { common, files, loaded });
-        }
-    }
-    if moves.shares.len() > 1 {
-        worst = together::start(application, &mut moves.joined(), &args, Means::Failover)?.exit;
-        // A system that is not ready must not keep the others from their clean-up.
-        match worst {
-            Exit::NotReady => worst = Exit::Ok,
-            Exit::Ok | Exit::Degraded => {}
-            _ => return Ok(worst),
-        }
-    }
-    let rest = |common: &GlobalArgs, _: &System| {
-        run(common, node.map(String::from), answer, args.set.answers.as_deref(), reason)
-    };
-    Ok(worst.most_severe(each_system(&systems, true, rest)?))
-}
-
-/// Whether it is a step of the activation on a node that cannot be active itself. Another activation then makes it.
-fn is_missed_by_router(common: &GlobalArgs, debt: &Debt, active: &str) -> bool {
-    let DebtKind::Step(instance) = &debt.owes else { return false };
-    let inputs = InputArgs { on: Some(active.into()), ..InputArgs::default() };
-    load::plan(common, "activate", &inputs).is_ok_and(|LoadedPlan { plan, .. }| {
-        !debt.is_temporary && !plan.all.contains(&debt.node) && plan.steps().any(|step| step.instance == *instance)
-    })
-}
-
 /// What is no run has no question, but a choice of the wizard must not change anything by itself.
 fn confirm_in_wizard(common: &GlobalArgs, change: &str) -> Result<(), Fatal> {
     if !common.in_wizard {
@@ -181,20 +164,20 @@ fn confirm_in_wizard(common: &GlobalArgs, change: &str) -> Result<(), Fatal> {
 }
 
 /// The plan that undoes a temporary change, from the journal of its run or from a replica.
-fn undo_of(common: &GlobalArgs, debt: &Debt, situation: &Situation) -> Result<Option<LoadedPlan>, Fatal> {
+fn undo_of(system: &System, debt: &Debt, situation: &Situation) -> Result<Option<LoadedPlan>, Fatal> {
     if situation.work.run.as_ref().is_some_and(|run| run.id == debt.run && run.holder.is_some()) {
         return Err(Fatal::new(
             Exit::Locked,
             format!("run {} is in progress, and undoes its temporary changes itself", debt.run),
         ));
     }
-    let loaded = load::plan(common, "status", &InputArgs::default())?;
-    let own = Journal::load(&journal::state_dir(common.state_dir.as_deref())?, &debt.run).ok();
+    let (common, loaded) = (&system.common, status_plan(system)?);
+    let own = Journal::load_verified(&common.state_dir()?, &debt.run).ok();
     let mut fleet = read_only_fleet(common, &loaded)?;
     let stored = match (own, greet(&loaded.plan, &mut fleet)) {
         (Some(own), _) => Some(own),
         (None, reachable) => newest_replica(&debt.run, &reachable, &mut fleet).and_then(|mut replica| {
-            takeover::make_safe(common, &mut replica.plan, &debt.run).ok().map(|()| (replica.plan, replica.records))
+            takeover::make_safe(system, &mut replica.plan, &debt.run).ok().map(|()| (replica.plan, replica.records))
         }),
     };
     let plan = stored.and_then(|(plan, records)| clean_up::undo_plan(&plan, &RunState::from_records(&records), debt));
@@ -203,9 +186,12 @@ fn undo_of(common: &GlobalArgs, debt: &Debt, situation: &Situation) -> Result<Op
 
 /// `--close NODE`: closes the debts of a node that has left the site. The record keeps who closed them,
 /// when and why.
-pub(super) fn close(common: &GlobalArgs, node: &str, reason: &str) -> CommandResult {
-    let common = &load::with_absolute_paths(common);
-    let loaded = load::plan(common, "status", &InputArgs::default())?;
+pub(super) fn close(site: &LoadedSite, node: &str, reason: &str) -> CommandResult {
+    each_system(&site.on(None)?, true, |system| close_in(system, node, reason))
+}
+
+fn close_in(system: &System, node: &str, reason: &str) -> CommandResult {
+    let (common, loaded) = (&system.common, status_plan(system)?);
     if reason.trim().is_empty() {
         return Err(Fatal::new(Exit::Usage, "`--reason` is empty").hint("say why this is closed: --reason TEXT"));
     }

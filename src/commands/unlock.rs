@@ -8,14 +8,13 @@
 
 use crate::cli::GlobalArgs;
 use crate::console::{CommandResult, color_mode, ends_with, is_interactive, print, print_wrapped, warn};
-use crate::load::application::Application;
-use crate::load::{self, SiteNodes};
+use crate::load::{LoadedSite, SiteNodes, System};
 use crate::prompt::terminal::Terminal;
 use crate::prompt::{Answer, Prompter, Question};
 use crate::runner::LIVENESS_TIMEOUT;
-use crate::runner::locks::{connect_fleet, load_site, lock_status, site_with_control_host, unreachable_error};
+use crate::runner::locks::{connect_fleet, lock_status, nodes_with, unreachable_error};
 use crate::runner::login_prompts::LoginPrompter;
-use crate::runner::series::print_system;
+use crate::runner::series::print_heading;
 use crate::runner::takeover::find_elsewhere;
 use crate::ui::layout::wrap_table_row;
 use crate::ui::{Style, parse_time};
@@ -55,32 +54,22 @@ struct LeftoverWork {
 /// The name of a claim on the node, and the title of its step.
 type ClaimTitle = (String, String);
 
-pub(super) fn run(common: &GlobalArgs, node: &str, reason: &str, wait: bool, stop: bool) -> CommandResult {
-    release(common, node, reason, (wait, stop), &mut Vec::new()).map(|()| Exit::Ok)
-}
-
-/// The same for an application. A run that is gone is gone for all its systems and nodes, so one command releases all its locks.
-pub(super) fn run_together(
-    application: &Application,
-    node: &str,
-    reason: &str,
-    wait: bool,
-    stop: bool,
-) -> CommandResult {
+pub(super) fn run(site: &LoadedSite, node: &str, reason: &str, wait: bool, stop: bool) -> CommandResult {
     let mut gone = Vec::new();
-    for system in application.on(Some(node).filter(|node| *node != "here"))? {
-        print_system(system.turn(), &system.name);
-        release(system.turn(), node, reason, (wait, stop), &mut gone)?;
+    for system in site.on(Some(node).filter(|node| *node != "here"))? {
+        release(system, node, reason, (wait, stop), &mut gone)?;
     }
-    for system in application.systems.iter().filter(|_| !gone.is_empty()).collect::<Vec<_>>() {
-        let common = system.turn();
-        let mut fleet = connect_fleet(common, &load::site_nodes(common)?)?;
-        fleet.limit_wait(&system.nodes, LIVENESS_TIMEOUT);
-        for other in system.nodes.iter().filter(|other| *other != node) {
+    if gone.is_empty() || !site.is_application() {
+        return Ok(Exit::Ok);
+    }
+    // A run that is gone is gone for all systems and nodes of an application, so one command releases all its locks.
+    for system in &site.systems {
+        let (mut fleet, nodes) = (connect_fleet(system, &system.nodes()?)?, system.node_names());
+        fleet.limit_wait(&nodes, LIVENESS_TIMEOUT);
+        for other in nodes.iter().filter(|other| *other != node) {
             let holder = lock_status(&mut fleet, other, None).ok().and_then(|status| status.holder);
             if holder.is_some_and(|(run, _)| gone.iter().any(|gone| gone == whole_run(&run))) {
-                print_system(common, &system.name);
-                release(common, other, reason, (wait, stop), &mut gone)?;
+                release(system, other, reason, (wait, stop), &mut gone)?;
             }
         }
     }
@@ -89,7 +78,7 @@ pub(super) fn run_together(
 
 /// `gone`: the runs of which the operator has said that they have ended. It adds that of this lock.
 fn release(
-    common: &GlobalArgs,
+    system: &System,
     node: &str,
     reason: &str,
     (wait, stop): (bool, bool),
@@ -98,8 +87,9 @@ fn release(
     if reason.trim().is_empty() {
         return Err(Fatal::new(Exit::Usage, "`--reason` is empty"));
     }
-    let site = if node == "here" { site_with_control_host(common)? } else { load_site(common, node)? };
-    let mut fleet = connect_fleet(common, &site)?;
+    print_heading(system);
+    let (common, site) = (&system.common, nodes_with(system, node)?);
+    let mut fleet = connect_fleet(system, &site)?;
     let status = lock_status(&mut fleet, node, None)?;
     let Some((run, holder)) = status.holder.clone() else {
         // This removes a lock that was begun but not completed.

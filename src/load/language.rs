@@ -11,7 +11,7 @@ use super::playbook_files::INCLUDED;
 use super::read_trusted;
 use crate::cli::GlobalArgs;
 use crate::console;
-use hawiz_core::plan::{Plan, SourceFile};
+use hawiz_core::plan::SourceFile;
 use hawiz_core::problem::{Exit, Fatal, Problem, Problems};
 use hawiz_journal::trust;
 use hawiz_playbook::playbook::{InputKind, Playbook, Translation};
@@ -82,7 +82,8 @@ fn playbooks(sources: &[SourceFile]) -> Vec<&str> {
     of("playbook").chain(of(INCLUDED)).collect()
 }
 
-fn find_translation(
+/// `None` if the playbook is shown in its own language.
+pub(crate) fn find_translation(
     common: &GlobalArgs,
     site_language: Option<&str>,
     sources: &[SourceFile],
@@ -108,22 +109,8 @@ fn find_translation(
     }))
 }
 
-/// Translates a plan for the terminal. Returns `None` if it is shown in the playbook's own language.
-pub(crate) fn translate_for_display(common: &GlobalArgs, plan: &Plan) -> Result<Option<Plan>, Fatal> {
-    let site = plan.sources.iter().find(|s| s.what == "site");
-    let language = site.and_then(|site| super::site_language(Path::new(&site.path)));
-    let translation = find_translation(common, language.as_deref(), &plan.sources)?;
-    Ok(translation.map(|translation| translate::translate_plan(plan, &translation)))
-}
-
 /// Translates the prompts of a playbook's inputs. They are needed before there is a plan.
-pub(super) fn translate_prompts(
-    common: &GlobalArgs,
-    site_language: Option<&str>,
-    sources: &[SourceFile],
-    playbook: &mut Playbook,
-) -> Result<(), Fatal> {
-    let Some(translation) = find_translation(common, site_language, sources)? else { return Ok(()) };
+pub(crate) fn translate_prompts(translation: &Translation, playbook: &mut Playbook) {
     for (name, input) in &mut playbook.inputs {
         // The prompt of a secret becomes a part of the plan, and plans are not translated.
         if let Some((_, prompt)) = translation.inputs.iter().find(|(n, _)| n.value == name.value)
@@ -132,7 +119,6 @@ pub(super) fn translate_prompts(
             input.prompt.clone_from(&prompt.value);
         }
     }
-    Ok(())
 }
 
 /// Checks the translations next to a playbook: their own mistakes, and ids that the playbook does not

@@ -3,6 +3,7 @@
 //! Invariant: a file that another user could have written or replaced is refused.
 
 use hawiz_core::problem::{Exit, Fatal};
+use hawiz_core::{digest, plan};
 use hawiz_journal::trust::{self, Refused, Unsafe};
 use hawiz_playbook::playbook::LARGEST;
 use std::io::Read as _;
@@ -27,4 +28,8 @@ pub(crate) fn read_trusted(path: &Path, kind: &str) -> Result<Vec<u8>, Fatal> {
         return Err(Fatal::new(Exit::Usage, why).hint("is it another file, or did a program write into it?"));
     }
     Ok(text)
+}
+
+pub(super) fn source_entry(what: &str, path: &Path, text: &[u8]) -> plan::SourceFile {
+    plan::SourceFile { what: what.into(), path: path.display().to_string(), digest: digest::bytes(text) }
 }

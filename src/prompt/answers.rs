@@ -254,7 +254,7 @@ pub fn template(plan: &Plan, way_back: Option<&Plan>) -> String {
 }
 
 /// The same for the plans of several systems. Each id begins with the name of its system.
-pub fn template_of_systems(plans: &[(&Plan, Option<&Plan>)]) -> String {
+pub fn template_of_systems(plans: &[(Plan, Option<&Plan>)]) -> String {
     let (mut head, mut all) = (String::new(), <[String; 3]>::default());
     for (plan, way_back) in plans {
         let back = if way_back.is_some() { ", and back" } else { "" };

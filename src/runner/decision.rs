@@ -42,12 +42,11 @@ fn answering_ms(state_dir: &Path, run: &str) -> u64 {
 }
 
 impl Decision {
-    pub fn new(plan: &Plan, state_dir: &Path) -> Decision {
-        let system = System::of(plan);
+    pub fn new(plan: &Plan, system: &System, state_dir: &Path) -> Decision {
         let is_alike = |run: &RunSummary| {
             run.procedure == Procedure::Failover
                 && run.verdict == Some(Verdict::Completed)
-                && run.system.belongs_to(&system)
+                && run.system.belongs_to(system)
         };
         // Without the list there is only no expected outage.
         let runs = journal::runs(state_dir).unwrap_or_default().into_iter().filter(is_alike);

@@ -6,9 +6,7 @@
 //! Invariant: only `status` is queried.
 //! Invariant: the answers are stored in this machine's state directory. A run copies them to the nodes.
 
-use crate::cli::{GlobalArgs, InputArgs};
-use crate::load;
-use crate::load::application::Application;
+use crate::load::{LoadedFiles, LoadedSite};
 use crate::runner::fleet::here_node;
 use hawiz_core::catalog;
 use hawiz_core::mask::Masker;
@@ -78,22 +76,24 @@ pub struct Devices {
 
 impl Devices {
     /// `inputs`: values that are not in the site file, from a plan.
-    pub fn read(common: &GlobalArgs, inputs: &[(String, Value)]) -> Result<Devices, Fatal> {
-        if let Some(application) = Application::of(common)? {
-            let mut devices = Devices::default();
-            for system in &application.systems {
-                let (own, known) = (Devices::read(system.turn(), inputs)?, devices.nodes());
-                let is_new = |device: &Result<Device, _>| {
-                    !known.contains(device.as_ref().map_or_else(|(node, _)| node, |d| &d.node))
-                };
-                devices.all.extend(own.all.into_iter().filter(is_new));
-                devices.site_folder = own.site_folder;
-            }
-            return Ok(devices);
+    pub fn of(files: &LoadedFiles, inputs: &[(String, Value)]) -> Devices {
+        Devices {
+            all: PlanContext::devices(&files.playbook, &files.site, inputs),
+            site_folder: files.site.folder.clone(),
         }
-        let files = load::files(common, &InputArgs::default())?;
-        let all = PlanContext::devices(&files.playbook, &files.site, inputs);
-        Ok(Devices { all, site_folder: files.site.folder })
+    }
+
+    /// A node has the devices that its first system gives it.
+    pub fn of_site(site: &LoadedSite) -> Result<Devices, Fatal> {
+        let mut devices = Devices { all: Vec::new(), site_folder: site.whole.site.folder.clone() };
+        for system in &site.systems {
+            let known = devices.nodes();
+            let is_new = |device: &Result<Device, _>| {
+                !known.contains(device.as_ref().map_or_else(|(node, _)| node, |d| &d.node))
+            };
+            devices.all.extend(Devices::of(&system.files()?, &[]).all.into_iter().filter(is_new));
+        }
+        Ok(devices)
     }
 
     /// The nodes that have a device.

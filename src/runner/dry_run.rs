@@ -1,15 +1,19 @@
 //! `--dryrun`: the plan with the results of checks made now. Changes nothing and asks nothing.
 
-use crate::cli::{self, AnswerArgs, GlobalArgs, OutputArg};
-use crate::console::{CommandResult, color_mode, print, print_bytes, verbosity, warn};
-use crate::load::language;
+use super::answer_flags::{self, parse_overrides};
+use super::plans::{RunPlan, SystemPlan};
+use super::start::{can_return, limit_text};
+use crate::cli::{self, AnswerArgs, GlobalArgs, OutputArg, RunArgs};
+use crate::console::{CommandResult, color_mode, output_format, print, print_bytes, print_wrapped, verbosity, warn};
+use crate::load::{self, LoadedPlan};
 use crate::runner::fleet::connect_fleet;
 use crate::runner::login_prompts::{LoginPrompter, answers_from_environment};
 use crate::runner::reading::Reading;
-use crate::runner::{LIVENESS_TIMEOUT, parse_overrides, readiness};
-use crate::ui::Style;
+use crate::runner::{LIVENESS_TIMEOUT, readiness};
 use crate::ui::layout::wrap_indented;
 use crate::ui::plan::{PlanFormat, render};
+use crate::ui::questions::application::listed;
+use crate::ui::{OutputFormat, Style};
 use hawiz_control::refusals;
 use hawiz_core::escape::escape_line;
 use hawiz_core::node_client::NodeClient;
@@ -17,15 +21,58 @@ use hawiz_core::plan::Plan;
 use hawiz_core::problem::Exit;
 use hawiz_core::problem::Fatal;
 use hawiz_core::shell::Value;
-use hawiz_journal::journal;
 use hawiz_nodes::session::Fleet;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::path::Path;
+
+impl RunPlan {
+    pub fn dry_run(self, common: &GlobalArgs, args: &RunArgs) -> CommandResult {
+        let answers = answer_flags::for_each(&self.plans(), &args.answer)?;
+        self.print_order(common, args.format)?;
+        let mut worst = Exit::Ok;
+        for (SystemPlan { loaded, fleet, .. }, answer) in self.systems.into_iter().zip(&answers) {
+            if let Some(limit) = loaded.rollback_after.filter(|_| can_return(&loaded.plan)) {
+                warn(&limit_text(limit));
+            }
+            let dry_run = DryRun { loaded: &loaded, answer, values: BTreeMap::new(), run: None, fleet };
+            worst = worst.most_severe(dry_run.run(common, args.offline, args.format)?);
+        }
+        Ok(worst)
+    }
+
+    /// Says how the plans of a joint run fit together. A checklist or a script would be followed from its first line to its last.
+    pub fn print_order(&self, common: &GlobalArgs, format: Option<cli::PlanFormat>) -> Result<(), Fatal> {
+        if !self.systems[0].loaded.plan.is_joint() {
+            return Ok(());
+        }
+        if matches!(format, Some(cli::PlanFormat::Md | cli::PlanFormat::Sh)) {
+            let text = "a checklist or a script has the steps of one system, and those of an application alternate";
+            return Err(Fatal::new(Exit::Usage, text).hint("name one with --only NAME"));
+        }
+        if format == Some(cli::PlanFormat::Json) || output_format(common) == OutputFormat::Json {
+            return Ok(());
+        }
+        let plans = Vec::from_iter(self.systems.iter().map(|system| &system.loaded.plan));
+        let names = Vec::from_iter(plans.iter().map(|plan| plan.system_name()));
+        let stopped =
+            Vec::from_iter(plans.iter().rev().filter(|plan| plan.failover.is_some()).map(|plan| plan.system_name()));
+        let order = match stopped.is_empty() {
+            true => format!("Order: check {}; change {}.", listed(&names), names.join(", then ")),
+            false => format!(
+                "Order: check and prepare {}; stop {}; start {}; verify; then what is left of each plan.",
+                listed(&names),
+                stopped.join(", then "),
+                names.join(", then ")
+            ),
+        };
+        [&order].into_iter().chain(&self.notes).for_each(|line| print_wrapped(line));
+        Ok(())
+    }
+}
 
 /// A plan and what is known about it before the dry run.
 pub struct DryRun<'a> {
-    pub plan: &'a Plan,
-    pub site_folder: &'a Path,
+    pub loaded: &'a LoadedPlan,
     pub answer: &'a AnswerArgs,
     /// Values that the run has captured, if it has begun.
     pub values: BTreeMap<String, Value>,
@@ -38,7 +85,7 @@ pub struct DryRun<'a> {
 impl DryRun<'_> {
     /// Prints the plan. `offline`: contacts no node.
     pub fn run(self, common: &GlobalArgs, offline: bool, format: Option<cli::PlanFormat>) -> CommandResult {
-        let DryRun { plan, site_folder, answer, values, run, fleet } = self;
+        let DryRun { loaded: loaded @ LoadedPlan { plan, site_folder, .. }, answer, values, run, fleet } = self;
         let (attest, overrides) = (&*answer.attest, parse_overrides(&answer.overrides)?);
         let style = Style::stdout(color_mode(common), verbosity(common));
         let format = match (format, common.output) {
@@ -46,18 +93,17 @@ impl DryRun<'_> {
             (None, Some(OutputArg::Json)) => PlanFormat::Json,
             (None, _) => PlanFormat::Text,
         };
-        let translated = translate(common, plan, format)?;
-        let shown = translated.as_ref().unwrap_or(plan);
+        let shown = &*shown(loaded, format);
         if offline {
             print_bytes(&render(shown, None, format, &style));
             return Ok(Exit::Ok);
         }
-        let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+        let state_dir = common.state_dir()?;
         let reading = Reading::new(common, None, true)?;
         let connect = || connect_fleet(plan, site_folder, &state_dir, answers_from_environment());
         let mut fleet = fleet.unwrap_or_else(connect).answers_within(reading.limit);
         fleet.limit_wait(attest, LIVENESS_TIMEOUT);
-        std::env::set_current_dir("/").ok();
+        load::leave_current_folder();
         // The later checks of a drill need its sandbox.
         let before_sandbox = plan.sandbox().map(|_| Plan { stages: plan.stages[..1].to_vec(), ..plan.clone() });
         let inspected = before_sandbox.as_ref().unwrap_or(plan);
@@ -118,7 +164,7 @@ pub fn plan_format(format: cli::PlanFormat) -> PlanFormat {
     }
 }
 
-/// Translates a plan that an operator will read. JSON is not translated.
-pub fn translate(common: &GlobalArgs, plan: &Plan, format: PlanFormat) -> Result<Option<Plan>, Fatal> {
-    if format == PlanFormat::Json { Ok(None) } else { language::translate_for_display(common, plan) }
+/// JSON is not translated.
+pub fn shown(loaded: &LoadedPlan, format: PlanFormat) -> Cow<'_, Plan> {
+    if format == PlanFormat::Json { Cow::Borrowed(&loaded.plan) } else { loaded.shown() }
 }

@@ -4,6 +4,7 @@ use super::LIVENESS_TIMEOUT;
 use super::devices::{self, Devices};
 use super::fleet::connect_fleet;
 use super::login_prompts::answers_from_environment;
+use super::plans::{RunPlan, SystemPlan};
 use crate::cli::GlobalArgs;
 use crate::console::{color_mode, output_format, verbosity, warn};
 use crate::load::{LoadedFiles, LoadedPlan};
@@ -12,12 +13,25 @@ use crate::ui::{OutputFormat, Style};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::{Step, StepKind};
 use hawiz_core::problem::Fatal;
-use hawiz_journal::journal;
 use hawiz_nodes::session::{AnswerLimit, SlowLogin};
 use hawiz_playbook::planner::PlanContext;
 use std::path::Path;
 
-pub(crate) fn ask_devices(
+pub(crate) fn ask_devices(common: &GlobalArgs, run: &mut RunPlan, attest: &[String]) -> Result<(), Fatal> {
+    let mut tested = Vec::new();
+    for SystemPlan { files, loaded, .. } in
+        run.systems.iter_mut().filter(|system| system.loaded.plan.failover.is_some())
+    {
+        if loaded.plan.lost_node().is_some() || !tested.contains(&loaded.plan.describe()) {
+            tested.push(loaded.plan.describe());
+            let attest = Vec::from_iter(attest.iter().filter(|node| loaded.plan.node(node).is_some()).cloned());
+            ask_for_system(common, files, loaded, &attest)?;
+        }
+    }
+    Ok(())
+}
+
+fn ask_for_system(
     common: &GlobalArgs,
     files: &LoadedFiles,
     loaded: &mut LoadedPlan,
@@ -26,8 +40,8 @@ pub(crate) fn ask_devices(
     if files.site.nodes.iter().all(|(_, node)| node.fence.is_empty()) {
         return Ok(());
     }
-    let devices = Devices::read(common, &loaded.plan.inputs)?;
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+    let devices = Devices::of(files, &loaded.plan.inputs);
+    let state_dir = common.state_dir()?;
     let wait = show_device_wait(common, &devices.nodes());
     match loaded.plan.lost_node().map(String::from) {
         Some(lost) => skip_question_if_off(loaded, &devices, &lost, &state_dir, attest),

@@ -24,9 +24,8 @@ pub fn from_args(common: &GlobalArgs) -> Invocation {
         path.map(|p| format!("{flag} {} ", word(p.as_os_str().as_bytes()))).unwrap_or_default()
     };
     let playbook = common.playbook.as_deref().map(|p| format!("--playbook {} ", word(p.as_bytes())));
-    // The process may change its folder before it suggests a command.
-    let state_dir = common.state_dir.as_deref().map(|dir| std::path::absolute(dir).unwrap_or_else(|_| dir.into()));
-    let shorten = move |run: &str| match journal::state_dir(state_dir.as_deref()) {
+    let flags = common.clone();
+    let shorten = move |run: &str| match flags.state_dir() {
         Ok(state_dir) => journal::short_id(&state_dir, run),
         Err(_) => run.to_string(),
     };

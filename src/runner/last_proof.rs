@@ -2,9 +2,9 @@
 //!
 //! Invariant: only a run whose service has answered is a proof. A failure after it makes it outdated.
 
+use super::execution::EndedRun;
 use super::last_check::store_json;
 use super::readiness;
-use super::start::EndedRun;
 use crate::console::warn;
 use crate::load::LoadedFiles;
 use hawiz_core::node_client::NodeClient;
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Means {
+pub enum TestKind {
     Drill,
     LiveDrill,
     Failover,
@@ -24,7 +24,7 @@ pub enum Means {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LastProof {
-    pub by: Means,
+    pub by: TestKind,
     pub run: String,
     /// UTC, RFC 3339.
     pub at: String,
@@ -81,9 +81,9 @@ impl LastProof {
     /// `when`: its time, for people.
     pub fn describe(&self, when: &str) -> String {
         let by = match self.by {
-            Means::Drill => format!("a drill on {}", self.node),
-            Means::LiveDrill => "a live drill".into(),
-            Means::Failover => format!("a failover to {}", self.node),
+            TestKind::Drill => format!("a drill on {}", self.node),
+            TestKind::LiveDrill => "a live drill".into(),
+            TestKind::Failover => format!("a failover to {}", self.node),
         };
         let outdated = self.outdated.as_ref().map(|why| format!("; outdated: {why}")).unwrap_or_default();
         format!("the failover was last proven {when}, by {by}{outdated}")
@@ -91,7 +91,7 @@ impl LastProof {
 }
 
 /// Takes note of a drill or a failover that has ended.
-pub(crate) fn record(files: &LoadedFiles, ended: &mut EndedRun, by: Means) {
+pub(crate) fn record(files: &LoadedFiles, ended: &mut EndedRun, by: TestKind) {
     let run = ended.run.clone();
     let proof = match (ended.result.verdict, ended.target.clone()) {
         (Verdict::Completed, Some(node)) if ended.result.has_answered => {
@@ -101,7 +101,7 @@ pub(crate) fn record(files: &LoadedFiles, ended: &mut EndedRun, by: Means) {
         }
         (Verdict::Completed | Verdict::Degraded | Verdict::Declined | Verdict::Dry | Verdict::Locked, _) => None,
         // A wrong command line may be the cause.
-        (Verdict::NotReady, _) if by == Means::Failover => None,
+        (Verdict::NotReady, _) if by == TestKind::Failover => None,
         _ => {
             LastProof::read(&ended.state_dir, files).map(|last| LastProof { outdated: Some(failure_of(&run)), ..last })
         }
@@ -122,7 +122,7 @@ pub(crate) fn record_resumed(files: &LoadedFiles, ended: &mut EndedRun, is_curre
         let _ = LastProof { outdated, ..last }.store(&ended.state_dir, files);
     }
     if is_current {
-        record(files, ended, Means::Failover);
+        record(files, ended, TestKind::Failover);
     }
 }
 

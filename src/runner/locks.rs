@@ -1,25 +1,19 @@
 //! Reads the lock of one node, outside a run.
 
-use crate::cli::GlobalArgs;
 use crate::console::{color_mode, is_interactive};
-use crate::load::{self, SiteNodes};
+use crate::load::{SiteNodes, System};
 use crate::runner::login_prompts::{LoginPrompter, answers_from_environment, terminal_prompter};
 use crate::ui::Style;
 use hawiz_core::node_client::{Unreachable, closed};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_nodes::session::{Fleet, LockStatus};
 
-/// The nodes of the site; fails if this one is not among them.
-/// A run with a step `on = "here"` locks the control host, too.
-pub fn site_with_control_host(common: &GlobalArgs) -> Result<SiteNodes, Fatal> {
-    let mut site = load::site_nodes(common)?;
-    site.nodes
-        .push(crate::runner::fleet::control_host(&hawiz_journal::journal::state_dir(common.state_dir.as_deref())?));
-    Ok(site)
-}
-
-pub fn load_site(common: &GlobalArgs, node: &str) -> Result<SiteNodes, Fatal> {
-    let site = load::site_nodes(common)?;
+/// The nodes of the system; fails if this one is not among them. A run with a step `on = "here"` locks the control host, too.
+pub fn nodes_with(system: &System, node: &str) -> Result<SiteNodes, Fatal> {
+    let mut site = system.nodes()?;
+    if node == "here" {
+        site.nodes.push(super::fleet::control_host(&system.common.state_dir()?));
+    }
     if site.nodes.iter().any(|n| n.name == node) {
         return Ok(site);
     }
@@ -27,11 +21,11 @@ pub fn load_site(common: &GlobalArgs, node: &str) -> Result<SiteNodes, Fatal> {
     Err(Fatal::new(Exit::Usage, format!("the site has no node `{node}`")).hint(format!("it has: {}", names.join(", "))))
 }
 
-pub fn connect_fleet(common: &GlobalArgs, site: &SiteNodes) -> Result<Fleet<LoginPrompter>, Fatal> {
-    let colours = Style::stderr(color_mode(common), 0).colours;
+pub fn connect_fleet(system: &System, site: &SiteNodes) -> Result<Fleet<LoginPrompter>, Fatal> {
+    let colours = Style::stderr(color_mode(&system.common), 0).colours;
     let prompter = if is_interactive() { terminal_prompter(colours)? } else { answers_from_environment() };
     // Without a playbook that can be read, the lock of any system counts.
-    let keys = load::files(common, &Default::default()).map(|files| files.identity().keys()).unwrap_or_default();
+    let keys = system.files().map(|files| files.identity().keys()).unwrap_or_default();
     Ok(Fleet::new(site.nodes.clone(), site.folder.clone()).with_prompter(prompter).with_keys(&keys))
 }
 

@@ -1,12 +1,18 @@
 //! Prepares a run and executes it: nodes, operator, journal and views around the engine.
 //!
+//! [`plans`] makes the plan of each system, [`start`] begins their runs, and [`execution`] hands them to the engine. The systems
+//! of an application have a joint run: one id, one screen, one question, and a journal each.
+//!
 //! A [`PreparedRun`] can still refuse: nothing is recorded yet. An [`ActiveRun`] has an open journal.
 
+pub(crate) mod answer_flags;
 pub(crate) mod check_results;
 mod clock;
+mod data_gap;
 mod decision;
 pub(crate) mod devices;
 pub(crate) mod dry_run;
+pub(crate) mod execution;
 pub(crate) mod fencing;
 pub mod fleet;
 pub mod invocation;
@@ -16,6 +22,7 @@ pub(crate) mod locks;
 pub mod login_prompts;
 pub mod notify;
 mod operator;
+pub(crate) mod plans;
 pub(crate) mod preview;
 pub mod readiness;
 pub mod reading;
@@ -25,36 +32,38 @@ pub(crate) mod roles;
 pub mod run_selection;
 pub mod secret_values;
 pub(crate) mod series;
+pub(crate) mod shared_screen;
 pub(crate) mod situation;
 pub(crate) mod start;
+mod summary;
 pub(crate) mod takeover;
-pub(crate) mod together;
 pub mod unattended;
 
 use crate::cli::{AnswerArgs, GlobalArgs};
-use crate::console::{color_mode, ends_with, output_format, verbosity, warn};
-use crate::load::language;
+use crate::console::{color_mode, ends_with, is_interactive, output_format, verbosity, warn};
+use crate::load::LoadedPlan;
 use crate::prompt::Prompter;
 use crate::prompt::answers::{PreparedAnswers, for_plan};
 use crate::prompt::terminal::Terminal;
 use crate::ui::questions::QuestionRenderer;
 use crate::ui::{self, OutputFormat, StdoutKind, Style, View};
+use answer_flags::parse_overrides;
 use anyhow::Context;
 use clock::BootClock;
 use hawiz_core::mask::Masker;
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::{OnFailure, Plan, Step, StepKind};
-use hawiz_core::problem::{Exit, Fatal, did_you_mean};
+use hawiz_core::plan::Plan;
+use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::Actor;
 use hawiz_core::records::event::{Event, Record};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::service_time::ServiceClock;
 use hawiz_core::shell::Value;
 use hawiz_core::signal::{Interrupts, Signals};
-use hawiz_engine::{Clock, Engine, EngineParts, EventSink, RunOptions, RunResult};
+use hawiz_engine::{Clock, Engine, EngineParts, EventSink, RunOptions};
 use hawiz_journal::journal::Journal;
 use hawiz_nodes::session::{Drills, Fleet};
-use hawiz_playbook::site::AnswersFile;
+use hawiz_playbook::site::{AnswersFile, NotifyEvent};
 use hawiz_playbook::translate::EventTranslator;
 use login_prompts::LoginPrompter;
 use notify::{Delivery, Notifier};
@@ -62,7 +71,6 @@ use operator::{Operator, SharedOperator};
 use recorder::{Recorder, RunScreen};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -71,20 +79,6 @@ pub(crate) const LIVENESS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The longest time that an attestation counts.
 const ATTESTATION_LIFETIME: Duration = Duration::from_secs(600);
-
-#[derive(Clone, Copy)]
-pub(crate) enum Direction {
-    Run,
-    RollBack,
-}
-
-#[derive(Clone, Copy)]
-pub(crate) struct Folders<'a> {
-    /// The folder of the site file: programs with relative paths start there.
-    pub site: &'a Path,
-    /// The state directory of this machine.
-    pub state: &'a Path,
-}
 
 /// Everything that a run needs before its journal is open. Its creation fails if something is missing.
 pub(crate) struct PreparedRun {
@@ -101,32 +95,35 @@ pub(crate) struct PreparedRun {
 }
 
 impl PreparedRun {
-    pub fn prepare(
-        common: &GlobalArgs,
-        plan: &Plan,
-        interactive: bool,
-        answer: &AnswerArgs,
-        folders: Folders,
-    ) -> Result<PreparedRun, Fatal> {
-        check_node_and_step_names(plan, &answer.attest, &parse_overrides(&answer.overrides)?)?;
-        Self::with_signals(common, plan, interactive, answer, folders, install_signals()?)
+    /// The runs of one command. They share the signals, and a joint run its screen too.
+    pub fn prepare(common: &GlobalArgs, plans: &[&LoadedPlan], answer: &AnswerArgs) -> Result<Vec<PreparedRun>, Fatal> {
+        let answers = answer_flags::for_each(plans, answer)?;
+        let (signals, last_shown, mut all) = (install_signals()?, Rc::default(), Vec::new());
+        for (loaded, answer) in plans.iter().zip(answers) {
+            let prepared = PreparedRun::new(common, loaded, answer, Rc::clone(&signals))?;
+            if loaded.plan.is_joint() {
+                let part = ui::Part { system: loaded.plan.system_name().into(), last_shown: Rc::clone(&last_shown) };
+                prepared.screen.borrow_mut().views.is_part(&part);
+            }
+            all.push(prepared);
+        }
+        Ok(all)
     }
 
-    fn with_signals(
+    fn new(
         common: &GlobalArgs,
-        plan: &Plan,
-        interactive: bool,
-        answer: &AnswerArgs,
-        folders: Folders,
+        loaded: &LoadedPlan,
+        answer: AnswerArgs,
         signals: Rc<Signals>,
     ) -> Result<PreparedRun, Fatal> {
+        let (site_folder, state_dir) = (&*loaded.site_folder, &common.state_dir()?);
         let overrides = parse_overrides(&answer.overrides)?;
         let style = Style::stderr(color_mode(common), verbosity(common));
         let format = output_format(common);
-        let plan = Rc::new(plan.clone());
+        let plan = Rc::new(loaded.plan.clone());
         // Only the terminal view is translated. Logs have one language.
         let translated =
-            if format == OutputFormat::Term { language::translate_for_display(common, &plan)? } else { None };
+            (format == OutputFormat::Term && loaded.translation.is_some()).then(|| loaded.shown().into_owned());
         let translator = translated.clone().map(EventTranslator::new);
         let shown = translated.map_or_else(|| Rc::clone(&plan), Rc::new);
         let remaining = (format != OutputFormat::Json).then(|| (Rc::clone(&shown), style));
@@ -134,7 +131,7 @@ impl PreparedRun {
         views.belongs_to(ui::Series { is_agreed: answer.is_agreed, is_in_wizard: common.in_wizard });
         let screen = RunScreen::new(views, remaining, translator);
         let mut operator = None;
-        if interactive {
+        if is_interactive() {
             let renderer = QuestionRenderer { width: style.width, ascii: style.ascii };
             let is_one_decision = plan.failover.is_some() && !answer.ask_each_stage;
             operator = Some(SharedOperator(Rc::new(RefCell::new(Operator {
@@ -144,18 +141,17 @@ impl PreparedRun {
                 renderer,
                 views_on_terminal: format == OutputFormat::Term && StdoutKind::current() != StdoutKind::Pipe,
                 signals: Rc::clone(&signals),
-                site_folder: folders.site.to_path_buf(),
-                decision: is_one_decision.then(|| decision::Decision::new(&plan, folders.state)),
+                site_folder: site_folder.to_path_buf(),
+                decision: is_one_decision.then(|| decision::Decision::new(&plan, &common.system_of(&plan), state_dir)),
             }))));
         }
         let prompter = login_prompts::login_prompter(operator.clone());
         let drills = if plan.sandbox().is_some() { Drills::Own } else { Drills::End };
-        let mut fleet = fleet::connect_fleet(&plan, folders.site, folders.state, prompter).with_drills(drills);
+        let mut fleet = fleet::connect_fleet(&plan, site_folder, state_dir, prompter).with_drills(drills);
         // The sessions open while the operator reads and answers.
         fleet.preconnect(&plan.required_nodes(true));
-        let secrets = secret_values::load(&plan, folders.site, operator.as_ref())?;
+        let secrets = secret_values::load(&plan, site_folder, operator.as_ref())?;
         fleet.mask_secrets(Masker::new(secrets.values().map(|value| &value.0)));
-        let answer = answer.clone();
         let actor = Actor::current().to_string();
         let always_asks = common.in_wizard && !answer.yes;
         Ok(PreparedRun { plan, screen, operator, signals, fleet, answer, always_asks, secrets, overrides, actor })
@@ -166,14 +162,15 @@ impl PreparedRun {
         self.secrets.values().map(|value| &value.0)
     }
 
-    /// Adds the open journal. `control_hosts`: the hosts that have worked on this run before.
+    /// Adds the open journal. `control_hosts`: the hosts that have worked on this run before. `is_last`: of its systems.
     pub fn attach_journal(
         mut self,
         journal: Journal,
-        answers: AnswersFile,
+        loaded: &LoadedPlan,
         control_hosts: &[String],
-        receivers: Vec<Delivery>,
+        is_last: bool,
     ) -> ActiveRun {
+        let (answers, receivers) = (loaded.answers.clone(), receivers(loaded.receivers.clone(), is_last));
         self.fleet.replicate_run(journal.run_files(), control_hosts);
         let options = RunOptions {
             holder: self.actor.clone(),
@@ -187,7 +184,7 @@ impl PreparedRun {
         };
         let (screen, actor) = (Rc::clone(&self.screen), self.actor.clone());
         let notifier = (!receivers.is_empty())
-            .then(|| Notifier::new(receivers, &self.plan, journal.run_id(), &actor, crate::console::is_interactive()));
+            .then(|| Notifier::new(receivers, &self.plan, journal.run_id(), &actor, is_interactive()));
         screen.borrow_mut().notifier = notifier;
         screen.borrow_mut().views.begin(&self.plan, &[]);
         let recorder = Recorder { journal, screen, actor, service: ServiceClock::new(&self.plan) };
@@ -247,20 +244,6 @@ impl ActiveRun {
         self.first_plan = Some(plan);
     }
 
-    /// Runs the engine. The process works in `/` from here on, so that it keeps no file system busy that
-    /// a step has to unmount. Also returns the connections.
-    pub fn execute(mut self, direction: Direction) -> (RunResult, Fleet<LoginPrompter>) {
-        let _ = std::env::set_current_dir("/");
-        let (clock, mut operator) = (self.clock(), self.prepared.operator.clone());
-        let mut prompter = self.prompter(&mut operator);
-        let engine = self.engine(&mut prompter, &clock);
-        let result = match direction {
-            Direction::Run => engine.run(),
-            Direction::RollBack => engine.roll_back(),
-        };
-        (result, self.close())
-    }
-
     fn clock(&self) -> BootClock {
         BootClock { signals: Rc::clone(&self.prepared.signals) }
     }
@@ -297,6 +280,21 @@ impl ActiveRun {
     }
 }
 
+/// The last system begins and ends the run, so the others send only what needs attention.
+fn receivers(mut all: Vec<Delivery>, is_last: bool) -> Vec<Delivery> {
+    all.retain_mut(|receiver| {
+        if !is_last {
+            let on = &mut receiver.notify.on;
+            *on = [NotifyEvent::Question, NotifyEvent::Failure]
+                .into_iter()
+                .filter(|e| on.is_empty() || on.contains(e))
+                .collect();
+        }
+        is_last || !receiver.notify.on.is_empty()
+    });
+    all
+}
+
 /// How long an attestation counts. `$HAWIZ_VOUCHED` (seconds) can only shorten it.
 fn attestation_lifetime() -> Duration {
     let seconds = std::env::var("HAWIZ_VOUCHED").ok().and_then(|s| s.parse().ok());
@@ -321,43 +319,4 @@ fn open_terminal(signals: &Rc<Signals>, colours: bool) -> Result<Terminal, Fatal
     Terminal::new(wake, pending_signal, colours)
         .context("cannot ask on this terminal")
         .map_err(ends_with(Exit::Internal))
-}
-
-/// `--override STEP=REASON` as pairs.
-pub(crate) fn parse_overrides(overrides: &[String]) -> Result<Vec<(String, String)>, Fatal> {
-    let parse = |text: &String| match text.split_once('=') {
-        Some((step, reason)) if !reason.trim().is_empty() => Ok((step.to_string(), reason.to_string())),
-        _ => Err(Fatal::new(Exit::Usage, format!("`--override {text}` is not STEP=REASON"))),
-    };
-    overrides.iter().map(parse).collect()
-}
-
-/// Refuses names of nodes and steps that the plan does not have. Later a mistyped name would have no
-/// effect, in the middle of a failover.
-pub(crate) fn check_node_and_step_names(
-    plan: &Plan,
-    attest: &[String],
-    overrides: &[(String, String)],
-) -> Result<(), Fatal> {
-    if let Some(node) = attest.iter().find(|node| plan.node(node).is_none()) {
-        let names: Vec<&str> = plan.nodes.iter().map(|n| n.name.as_str()).collect();
-        let hint = did_you_mean(node, names.iter().copied());
-        return Err(Fatal::new(Exit::Usage, format!("`--attest {node}`: the site has no node `{node}`"))
-            .hint(hint.unwrap_or_else(|| format!("it has: {}", names.join(", ")))));
-    }
-    for (id, _) in overrides {
-        let step = plan.steps().find(|s| s.id == *id || s.instance == *id);
-        if step.is_some_and(|step| can_be_overridden(plan, step)) {
-            continue;
-        }
-        let why = if step.is_some() { "is no check with on-failure = \"ask\"" } else { "is no step of this plan" };
-        return Err(Fatal::new(Exit::Usage, format!("`--override {id}`: that {why}"))
-            .hint("only a check that its playbook lets be skipped can be overridden"));
-    }
-    Ok(())
-}
-
-/// A check, or a change whose guard may refuse before the run changes anything.
-fn can_be_overridden(plan: &Plan, step: &Step) -> bool {
-    step.on_failure == OnFailure::Ask && (matches!(step.what, StepKind::Check(_)) || plan.guard(step).is_some())
 }

@@ -2,11 +2,12 @@
 //!
 //! Invariant: only looks are sent. Each run still makes its own checks.
 
-use crate::cli::{GlobalArgs, InputArgs, RunArgs};
+use crate::cli::{GlobalArgs, RunArgs};
 use crate::console::{color_mode, ends_with, is_interactive, print, verbosity};
-use crate::load;
+use crate::load::System;
 use crate::prompt::terminal::Terminal;
-use crate::runner::{parse_overrides, readiness, reading::Reading};
+use crate::runner::answer_flags::parse_overrides;
+use crate::runner::{readiness, reading::Reading};
 use crate::ui::Style;
 use crate::ui::labels::title;
 use crate::ui::layout::wrap_indented;
@@ -14,87 +15,66 @@ use crate::ui::plan::status::{StepStatus, step_status};
 use crate::ui::short::Known;
 use anyhow::Context;
 use hawiz_control::refusals::{node_refusals, of_neighbours, refusals};
+use hawiz_control::setup::Preview;
 use hawiz_core::escape::escape_line;
-use hawiz_core::plan::{LookAnswer, LookPurpose, Step, StepKind};
+use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
 use std::collections::BTreeMap;
 
-/// What the run of a procedure on one node would do.
-pub(crate) struct Preview {
-    pub node: String,
-    pub obstacles: Vec<String>,
-    pub changes: Vec<String>,
-    pub warnings: Vec<String>,
-    /// A check has shown that the node itself needs one of the changes.
-    pub is_needed: bool,
-    /// It would stop something.
-    pub stops: bool,
-    /// A check before its first change has warned.
-    pub is_doubtful: bool,
+/// Checks what a procedure would do on each of these nodes.
+pub(crate) fn of_nodes(
+    system: &System,
+    procedure: Procedure,
+    nodes: &[String],
+    args: &RunArgs,
+) -> Result<Vec<Preview>, Fatal> {
+    nodes.iter().map(|node| of_node(system, procedure.clone(), node, args)).collect()
 }
 
-/// The arguments for the run on one node.
-pub(crate) fn on(node: &str, args: &RunArgs) -> RunArgs {
-    RunArgs { set: InputArgs { on: Some(node.into()), ..args.set.clone() }, ..args.clone() }
-}
-
-impl Preview {
-    pub fn of(common: &GlobalArgs, procedure: &str, node: &str, args: &RunArgs) -> Result<Preview, Fatal> {
-        let loaded = load::plan(common, procedure, &on(node, args).set)?;
-        let (plan, reading) = (&loaded.plan, Reading::new(common, None, true)?);
-        let mut fleet = readiness::read_only_fleet(common, &loaded)?.answers_within(reading.limit);
-        let overrides = parse_overrides(&args.answer.overrides)?;
-        let inspection = reading.inspect_with(plan, &mut fleet, false, BTreeMap::new(), &overrides);
-        let mut obstacles = node_refusals(plan, &inspection, &mut readiness::nodes(&mut fleet));
-        // The checks of a silent node add nothing.
-        if obstacles.is_empty() {
-            obstacles = refusals(plan, &inspection);
-        }
-        let (conflicts, warnings) = of_neighbours(plan, &inspection, &mut readiness::nodes(&mut fleet));
-        obstacles.extend(conflicts.into_iter().chain(readiness::lock_holder(plan, &inspection, &mut fleet, None).0));
-        let seen = readiness::observations(&inspection, &mut fleet, plan);
-        let is_unwanted = |id: &String| {
-            inspection
-                .looks
-                .iter()
-                .any(|l| l.step == *id && l.purpose == LookPurpose::When && l.answer == LookAnswer::No)
-        };
-        let mut preview = Preview {
-            node: node.into(),
-            obstacles,
-            changes: Vec::new(),
-            warnings,
-            is_needed: false,
-            stops: false,
-            is_doubtful: false,
-        };
-        let stages = plan.stages.iter().filter(|stage| !inspection.skipped.contains_key(&stage.id));
-        for (stage, step) in stages.flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))) {
-            let said = inspection.looks.iter().filter(|look| look.step == step.instance && !step.is_change());
-            for warning in said.flat_map(|look| look.warnings()) {
-                preview.is_doubtful |= preview.changes.is_empty();
-                preview.warnings.push(warning.into());
-            }
-            let status = step_status(step, Some(&seen), !preview.changes.is_empty());
-            if step.is_change() && !matches!(status, StepStatus::Already | StepStatus::Skipped) {
-                let title = title(&step.title, plan, Some(&seen));
-                let command = Known::new(plan, step, Some(&seen)).change(step).map(|text| format!(": {text}"));
-                let is_likely = !is_unwanted(&stage.id) && !is_unwanted(&step.instance);
-                let before = seen.one(&step.instance, LookPurpose::Before).map(|look| &look.looked);
-                let is_lacking = before.filter(|look| look.answer == LookAnswer::No);
-                let has_check = matches!(&step.what, StepKind::Change(change) if change.done.is_some());
-                let is_certain = is_likely && (is_lacking.is_some() || !has_check);
-                preview.changes.push(
-                    title
-                        + if is_certain { "" } else { ", if needed" }
-                        + &command.filter(|_| is_likely).unwrap_or_default(),
-                );
-                preview.is_needed |= is_likely && is_lacking.is_some_and(|look| look.node == node);
-                preview.stops |= is_likely && stops_something(step);
-            }
-        }
-        Ok(preview)
+fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) -> Result<Preview, Fatal> {
+    let (common, loaded) = (&system.common, system.files()?.load_plan(procedure, Some(node.into()), None)?);
+    let (plan, reading) = (&loaded.plan, Reading::new(common, None, true)?);
+    let mut fleet = readiness::read_only_fleet(common, &loaded)?.answers_within(reading.limit);
+    let overrides = parse_overrides(&args.answer.overrides)?;
+    let inspection = reading.inspect_with(plan, &mut fleet, false, BTreeMap::new(), &overrides);
+    let mut obstacles = node_refusals(plan, &inspection, &mut readiness::nodes(&mut fleet));
+    // The checks of a silent node add nothing.
+    if obstacles.is_empty() {
+        obstacles = refusals(plan, &inspection);
     }
+    let (conflicts, warnings) = of_neighbours(plan, &inspection, &mut readiness::nodes(&mut fleet));
+    obstacles.extend(conflicts.into_iter().chain(readiness::lock_holder(plan, &inspection, &mut fleet, None).0));
+    let seen = readiness::observations(&inspection, &mut fleet, plan);
+    let is_unwanted = |id: &String| {
+        inspection.looks.iter().any(|l| l.step == *id && l.purpose == LookPurpose::When && l.answer == LookAnswer::No)
+    };
+    let mut preview = Preview { node: node.into(), obstacles, warnings, ..Preview::default() };
+    let stages = plan.stages.iter().filter(|stage| !inspection.skipped.contains_key(&stage.id));
+    for (stage, step) in stages.flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))) {
+        let said = inspection.looks.iter().filter(|look| look.step == step.instance && !step.is_change());
+        for warning in said.flat_map(|look| look.warnings()) {
+            preview.is_doubtful |= preview.changes.is_empty();
+            preview.warnings.push(warning.into());
+        }
+        let status = step_status(step, Some(&seen), !preview.changes.is_empty());
+        if step.is_change() && !matches!(status, StepStatus::Already | StepStatus::Skipped) {
+            let title = title(&step.title, plan, Some(&seen));
+            let command = Known::new(plan, step, Some(&seen)).change(step).map(|text| format!(": {text}"));
+            let is_likely = !is_unwanted(&stage.id) && !is_unwanted(&step.instance);
+            let before = seen.one(&step.instance, LookPurpose::Before).map(|look| &look.looked);
+            let is_lacking = before.filter(|look| look.answer == LookAnswer::No);
+            let has_check = matches!(&step.what, StepKind::Change(change) if change.done.is_some());
+            let is_certain = is_likely && (is_lacking.is_some() || !has_check);
+            preview.changes.push(
+                title
+                    + if is_certain { "" } else { ", if needed" }
+                    + &command.filter(|_| is_likely).unwrap_or_default(),
+            );
+            preview.is_needed |= is_likely && is_lacking.is_some_and(|look| look.node == node);
+            preview.stops |= is_likely && stops_something(step);
+        }
+    }
+    Ok(preview)
 }
 
 fn stops_something(step: &Step) -> bool {
@@ -106,7 +86,9 @@ pub(crate) fn print_list<'t>(common: &GlobalArgs, title: &str, items: impl IntoI
     let width = Style::stdout(color_mode(common), verbosity(common)).width;
     let mut unique: Vec<&String> = Vec::new();
     for item in items {
-        unique.extend((!unique.contains(&item)).then_some(item));
+        if !unique.contains(&item) {
+            unique.push(item);
+        }
     }
     let lines =
         Vec::from_iter(unique.iter().flat_map(|item| wrap_indented(&format!("  {}", escape_line(item)), width)));
@@ -116,13 +98,9 @@ pub(crate) fn print_list<'t>(common: &GlobalArgs, title: &str, items: impl IntoI
 }
 
 /// Prints the obstacles of all nodes. Returns whether there is one.
-pub(crate) fn print_obstacles(common: &GlobalArgs, previews: &[Preview]) -> bool {
-    let title = common
-        .outermost
-        .as_ref()
-        .and(common.only.as_ref())
-        .map_or("Obstacles:".into(), |name| format!("Obstacles of {name}:"));
-    print_list(common, &title, previews.iter().flat_map(|preview| &preview.obstacles));
+pub(crate) fn print_obstacles(system: &System, previews: &[Preview]) -> bool {
+    let title = system.heading().map_or("Obstacles:".into(), |name| format!("Obstacles of {name}:"));
+    print_list(&system.common, &title, previews.iter().flat_map(|preview| &preview.obstacles));
     previews.iter().any(|preview| !preview.obstacles.is_empty())
 }
 

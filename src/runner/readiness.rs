@@ -12,7 +12,6 @@ use hawiz_core::plan::Plan;
 use hawiz_core::problem::Fatal;
 use hawiz_core::shell::Value;
 use hawiz_engine::inspect::Inspection;
-use hawiz_journal::journal;
 use hawiz_nodes::secrets::environment_masker;
 use hawiz_nodes::session::Fleet;
 
@@ -23,7 +22,7 @@ pub(crate) fn nodes(client: &mut dyn NodeClient) -> Nodes<'_> {
 
 /// Connects to the nodes of a plan that is only inspected. The state directory is not created.
 pub(crate) fn read_only_fleet(common: &GlobalArgs, loaded: &LoadedPlan) -> Result<Fleet<LoginPrompter>, Fatal> {
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+    let state_dir = common.state_dir()?;
     Ok(connect_fleet(&loaded.plan, &loaded.site_folder, &state_dir, answers_from_environment()))
 }
 

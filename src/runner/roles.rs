@@ -3,9 +3,10 @@
 //! The roles that the operator does not name are found by checking the nodes. The run checks again before
 //! it changes anything.
 
+use super::plans::SystemPlan;
 use crate::cli::{FailoverArgs, GlobalArgs, InputArgs, RunArgs};
 use crate::console::{color_mode, is_interactive, output_format, verbosity, warn};
-use crate::load::{self, LoadedFiles, LoadedPlan};
+use crate::load::LoadedFiles;
 use crate::runner::LIVENESS_TIMEOUT;
 use crate::runner::fleet::connect_fleet;
 use crate::runner::login_prompts::{LoginPrompter, answers_from_environment, terminal_prompter};
@@ -21,7 +22,6 @@ use hawiz_core::records::event::{Event, Record};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_engine::FirstAnswers;
 use hawiz_engine::inspect::Inspection;
-use hawiz_journal::journal::{self};
 use hawiz_nodes::session::{Drills, Fleet};
 use hawiz_playbook::planner::FailoverRequest;
 use std::cell::RefCell;
@@ -29,6 +29,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// What a command may do to find out more before there is a plan.
+#[derive(Clone)]
 pub struct Contact {
     /// Connect to the nodes.
     pub nodes: bool,
@@ -47,6 +48,11 @@ impl Contact {
         let reading = if args.dryrun { Some(Reading::new(common, None, true)?) } else { None };
         let (screen, drills) = (open_screen(common), if args.dryrun { Drills::Leave } else { Drills::End });
         Ok(Contact { nodes: !args.offline, ask: is_interactive() && !args.dryrun, reading, screen, drills })
+    }
+
+    /// For a command that only shows a plan. Without `reading`, no node is contacted.
+    pub fn read_only(common: &GlobalArgs, reading: Option<Reading>) -> Contact {
+        Contact { nodes: reading.is_some(), ask: false, reading, screen: open_screen(common), drills: Drills::Leave }
     }
 
     pub fn leaving_drills(self) -> Contact {
@@ -82,23 +88,6 @@ fn open_screen(common: &GlobalArgs) -> Rc<RefCell<Views>> {
     Rc::new(RefCell::new(Views(vec![Box::new(TermView::stderr(Style { live, ..style }))])))
 }
 
-/// A plan, and the connections that were opened to make it.
-pub type PlanWithFleet = (LoadedPlan, Option<Fleet<LoginPrompter>>);
-
-/// Loads the plan of a failover for commands that only show it. With `reading`, the source may be found by
-/// checking the nodes.
-fn load_failover(
-    common: &GlobalArgs,
-    files: &mut LoadedFiles,
-    roles: &FailoverArgs,
-    inputs: &InputArgs,
-    reading: Option<Reading>,
-) -> Result<PlanWithFleet, Fatal> {
-    let contact =
-        Contact { nodes: reading.is_some(), ask: false, reading, screen: open_screen(common), drills: Drills::Leave };
-    make_plan(common, files, roles, inputs, &contact, &[])
-}
-
 /// The roles that the command line names.
 pub fn requested_roles(roles: &FailoverArgs, inputs: &InputArgs) -> Result<FailoverRequest, Fatal> {
     let to = match (&roles.to, &inputs.on) {
@@ -111,33 +100,45 @@ pub fn requested_roles(roles: &FailoverArgs, inputs: &InputArgs) -> Result<Failo
     Ok(FailoverRequest { from: roles.from.clone(), to, unplanned: roles.unplanned })
 }
 
-pub fn make_plan(
+/// The failover of one system. [`hawiz_control::roles`] finds the source and chooses the target, if the request lacks them.
+pub fn plan_failover(
     common: &GlobalArgs,
-    files: &mut LoadedFiles,
-    roles: &FailoverArgs,
-    inputs: &InputArgs,
+    mut files: LoadedFiles,
+    mut roles: FailoverRequest,
     contact: &Contact,
     attest: &[String],
-) -> Result<PlanWithFleet, Fatal> {
-    let mut roles = requested_roles(roles, inputs)?;
-    let is_exclusive = files.playbook.is_exclusive();
+) -> Result<SystemPlan, Fatal> {
     let mut fleet = None;
-    if contact.nodes && is_exclusive && roles::needs_nodes(files, &roles) {
+    if contact.nodes && files.playbook.is_exclusive() && roles::needs_nodes(&files, &roles) {
         let plan = files.make_plan(Procedure::Failover, None, None)?;
-        let nodes = &mut readiness::nodes(fleet.insert(connect(common, files, &plan, attest, contact)?));
+        let nodes = &mut readiness::nodes(fleet.insert(connect(common, &files, &plan, attest, contact)?));
         let inspect = &|plan: &Plan, client: &mut dyn NodeClient| contact.inspect(plan, client);
-        let reason = roles::Search { files, nodes, inspect, attest }.complete(&plan, &mut roles)?;
-        reason.iter().for_each(|reason| warn(reason));
+        if let Some(reason) = (roles::Search { files: &files, nodes, inspect, attest }).complete(&plan, &mut roles)? {
+            warn(&reason);
+        }
     }
-    files.off = attested_off(common, files, (&Procedure::Failover, None, Some(&roles)), attest, contact)?;
-    Ok((files.load_plan(Procedure::Failover, None, Some(roles))?, fleet))
+    files.off = attested_off(common, &files, (&Procedure::Failover, None, Some(&roles)), attest, contact)?;
+    Ok(SystemPlan { loaded: files.load_plan(Procedure::Failover, None, Some(roles))?, files, fleet })
+}
+
+/// Any other procedure of one system, for the node `on` or else for this machine.
+pub fn plan_procedure(
+    common: &GlobalArgs,
+    mut files: LoadedFiles,
+    (procedure, on): (&Procedure, Option<&str>),
+    contact: &Contact,
+    attest: &[String],
+) -> Result<SystemPlan, Fatal> {
+    let target = files.target(procedure, on)?;
+    files.off = attested_off(common, &files, (procedure, target.as_ref(), None), attest, contact)?;
+    Ok(SystemPlan { loaded: files.load_plan(procedure.clone(), target, None)?, files, fleet: None })
 }
 
 /// The attested nodes that a procedure leaves out. In an exclusive system these are the nodes that have
 /// steps and do not answer: a node that answers is checked and changed like any other.
-pub fn attested_off(
+fn attested_off(
     common: &GlobalArgs,
-    files: &mut LoadedFiles,
+    files: &LoadedFiles,
     (procedure, target, roles): (&Procedure, Option<&String>, Option<&FailoverRequest>),
     attest: &[String],
     contact: &Contact,
@@ -163,7 +164,7 @@ pub(super) fn connect(
     attest: &[String],
     contact: &Contact,
 ) -> Result<Fleet<LoginPrompter>, Fatal> {
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+    let state_dir = common.state_dir()?;
     let mut prompter = if contact.ask { terminal_prompter(true)? } else { answers_from_environment() };
     let screen = Rc::clone(&contact.screen);
     let prompter: LoginPrompter = Box::new(move |prompt| {
@@ -180,25 +181,8 @@ pub(super) fn connect(
     })
 }
 
-/// Loads the plan of a procedure. With `reading`, the source of a failover may be found by checking the nodes.
-/// Then the connections to them are returned, too.
-pub fn load_plan(
-    common: &GlobalArgs,
-    files: &mut LoadedFiles,
-    procedure: &str,
-    roles: &FailoverArgs,
-    inputs: &InputArgs,
-    reading: Option<Reading>,
-) -> Result<PlanWithFleet, Fatal> {
-    if Procedure::from(procedure) == Procedure::Failover {
-        return load_failover(common, files, roles, inputs, reading);
-    }
-    let target = load::target(files, &procedure.into(), inputs)?;
-    Ok((files.load_plan(procedure, target, None)?, None))
-}
-
 /// The planned failover in the other direction.
-pub(crate) fn way_back(files: &mut LoadedFiles, plan: &Plan) -> Option<Plan> {
+pub(crate) fn way_back(files: &LoadedFiles, plan: &Plan) -> Option<Plan> {
     let to = plan.source().filter(|_| plan.lost_node().is_none())?;
     let roles = FailoverRequest { from: plan.target.clone(), to: Some(to.into()), unplanned: false };
     files.make_plan(Procedure::Failover, None, Some(roles)).ok()

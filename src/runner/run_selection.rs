@@ -4,16 +4,14 @@
 //! belong to another system, and undoing that would stop its service. Without a site file, the run is
 //! only selected if there is exactly one.
 
-use super::Direction;
-use super::fleet::merge_nodes;
 use crate::cli::GlobalArgs;
-use crate::load;
+use crate::load::{CurrentSite, Unusable};
+use hawiz_control::resume::Direction;
+use hawiz_core::plan::SourceFile;
 use hawiz_core::plan::application::{run_of_system, whole_run};
-use hawiz_core::plan::{Plan, SourceFile};
-use hawiz_core::problem::{Exit, Fatal, Problems};
+use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_journal::journal::{self, Journal, RunSummary, System};
-use hawiz_journal::trust;
 use std::path::{Path, PathBuf};
 
 pub(crate) struct SelectedRun {
@@ -22,28 +20,11 @@ pub(crate) struct SelectedRun {
     pub note: Option<String>,
 }
 
-/// The plan of a run. If its site file was moved, the nodes get the connections that the current site
-/// file has, because files next to it have moved too.
-pub(crate) fn with_current_nodes(common: &GlobalArgs, plan: &Plan) -> Result<Plan, Fatal> {
-    let mut plan = plan.clone();
-    let system = System::of(&plan);
-    if !system.moved() {
-        return Ok(plan);
-    }
-    // A run can be resumed by its id even if no site file can be read.
-    let current = current_system(common).ok().flatten();
-    let current = current.filter(|current| !current.nodes.is_empty() && system.belongs_to(current));
-    if let Some(System { site: Some(site), nodes, .. }) = current {
-        plan.nodes = merge_nodes(&plan, nodes)?;
-        plan.sources.iter_mut().filter(|s| s.what == "site").for_each(|s| s.clone_from(&site));
-    }
-    Ok(plan)
-}
-
 /// Selects a run. `id`: its id, or a beginning of it that no other run has. `will_ask`: the operator
 /// confirms the run before anything changes.
 pub(crate) fn select(
     common: &GlobalArgs,
+    site: &CurrentSite,
     state_dir: &Path,
     direction: Direction,
     id: Option<&str>,
@@ -67,7 +48,7 @@ pub(crate) fn select(
     let mut possible_runs: Vec<&RunSummary> = all.iter().filter(is_possible).collect();
     possible_runs.dedup_by_key(|run| whole_run(&run.id).to_string());
     let list = |runs: &[&RunSummary]| runs.iter().map(|run| format!("\n  {}", describe(run))).collect::<String>();
-    let Some(site) = current_system(common)? else {
+    let Some(site) = current_system(common, site)? else {
         return match possible_runs.as_slice() {
             [run] => Ok(SelectedRun { run: run.id.clone(), note: None }),
             [] => Err(Fatal::new(Exit::Usage, format!("there is no run that {possible}"))),
@@ -103,7 +84,7 @@ pub(crate) fn select(
     if possible_runs.is_empty() {
         return Err(Fatal::new(Exit::Usage, none));
     }
-    let file = load::relative_to_cwd(Path::new(site.file())).display().to_string();
+    let file = common.relative(site.file());
     Err(Fatal::new(Exit::Usage, format!("{none} of the site `{file}`; runs of other sites:{}", list(&possible_runs)))
         .hint(Hint::command("if one of them is meant, name it", command)))
 }
@@ -115,42 +96,25 @@ fn describe(run: &RunSummary) -> String {
     format!("{}  {procedure}: {}", run.id, run.system.description())
 }
 
-/// The system of the current site file, as far as its files can be read. Returns `None` if there is no
-/// site file.
-pub(crate) fn current_system(common: &GlobalArgs) -> Result<Option<System>, Fatal> {
-    let Some(path) = load::site_file(common)? else { return Ok(None) };
-    let absolute = |path: &str| match std::path::absolute(path) {
-        Ok(absolute) if absolute.exists() => absolute.display().to_string(),
-        _ => path.to_string(),
-    };
-    let (mut problems, mut sources) = (Problems::default(), Vec::new());
-    let mut title = String::new();
-    match load::site(common, &mut problems, &mut sources) {
-        Ok((Some(site), index)) => {
-            if let Ok((Some(playbook), _)) = load::playbook(common, &site, index, &mut problems, &mut sources) {
-                title = playbook.title;
-            }
-        }
-        // The path of the site file also identifies a run, so a site file with mistakes is enough.
-        Ok((None, _)) => {}
-        Err(fatal) if trust::exists(&path)? => return Err(fatal),
-        Err(_) => {
-            let path = std::path::absolute(&path).unwrap_or(path).display().to_string();
-            sources.push(SourceFile { what: "site".into(), path, digest: String::new() });
+/// The system of the current site file, as far as its files can be read. Returns `None` if there is no site file.
+fn current_system(common: &GlobalArgs, site: &CurrentSite) -> Result<Option<System>, Fatal> {
+    match site {
+        Ok(site) => Ok(Some(site.whole.as_recorded())),
+        Err(Unusable::NoFile(_)) => Ok(None),
+        Err(Unusable::Refused(error)) => Err(error.clone()),
+        Err(Unusable::Invalid(_, path)) => {
+            let path = common.absolute(path).display().to_string();
+            Ok(Some(System {
+                site: Some(SourceFile { what: "site".into(), path, digest: String::new() }),
+                ..System::default()
+            }))
         }
     }
-    let source = |what: &str| {
-        let source = sources.iter().find(|s| s.what == what)?;
-        Some(SourceFile { path: absolute(&source.path), ..source.clone() })
-    };
-    let nodes = load::site_nodes(common).map(|site| site.nodes).unwrap_or_default();
-    let identity = load::files(common, &Default::default()).ok().map(|files| files.identity().clone());
-    Ok(Some(System { title, identity, site: source("site"), playbook: source("playbook"), nodes }))
 }
 
 /// The run with this id or beginning of an id. Without one, the run with the newest record.
 pub fn select_recorded(common: &GlobalArgs, run: Option<String>) -> Result<(PathBuf, String), Fatal> {
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
+    let state_dir = common.state_dir()?;
     let run = match run {
         Some(run) => journal::named(&state_dir, &run)?,
         None => {
@@ -161,18 +125,18 @@ pub fn select_recorded(common: &GlobalArgs, run: Option<String>) -> Result<(Path
     Ok((state_dir, run))
 }
 
-/// The runs of all systems that have moved together with this one, in their order. `--only` selects one.
-pub(crate) fn with_others(common: &GlobalArgs, state_dir: &Path, run: &str) -> Vec<String> {
+/// The runs of all systems that have moved together with this one, in their order. `only` selects one.
+pub(crate) fn with_others(only: Option<&str>, state_dir: &Path, run: &str) -> Vec<String> {
     let plan = (whole_run(run) != run).then(|| Journal::load(state_dir, run).ok()).flatten();
     let systems = plan.iter().flat_map(|(plan, _)| &plan.together).map(|system| system.short_name());
-    let systems = systems.filter(|system| common.only.as_deref().is_none_or(|only| only == *system));
+    let systems = systems.filter(|system| only.is_none_or(|only| only == *system));
     let runs = Vec::from_iter(systems.map(|system| run_of_system(whole_run(run), system)));
     if runs.is_empty() { vec![run.into()] } else { runs }
 }
 
 /// Leaves out the runs of other systems, if there is a site file. A run that cannot be read may be of any system.
-pub(crate) fn of_current_site(common: &GlobalArgs, mut runs: Vec<RunSummary>) -> Vec<RunSummary> {
-    if let Ok(Some(site)) = current_system(common) {
+pub(crate) fn of_current_site(common: &GlobalArgs, site: &CurrentSite, mut runs: Vec<RunSummary>) -> Vec<RunSummary> {
+    if let Ok(Some(site)) = current_system(common, site) {
         runs.retain(|run| run.problem.is_some() || run.system.belongs_to(&site));
     }
     runs

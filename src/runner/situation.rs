@@ -2,7 +2,6 @@
 
 use super::login_prompts::LoginPrompter;
 use super::readiness;
-use crate::cli::{GlobalArgs, InputArgs};
 use crate::load::{self, LoadedFiles};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Situation, reachable_nodes};
@@ -19,33 +18,30 @@ use std::path::Path;
 /// What the wizard knows about a site.
 pub(crate) struct Overview {
     pub text: String,
-    /// Of an application: the system that is to be helped first, and the flags that select it.
+    /// That of the system which is to be helped first.
     pub situation: Situation,
-    pub common: GlobalArgs,
     /// That of `status`.
     pub exit: Exit,
     pub is_proven: bool,
 }
 
-/// Reads the files again, and surveys their system.
-pub(crate) fn present(common: &GlobalArgs, inputs: &InputArgs) -> Result<Situation, Fatal> {
-    let mut files = load::files(common, &InputArgs { sets: inputs.sets.clone(), ..InputArgs::default() })?;
+/// The situation of a system now.
+pub(crate) fn present(system: &load::System) -> Result<Situation, Fatal> {
+    let (common, files) = (&system.common, system.files()?.without_answers());
     let loaded = files.load_plan(Procedure::Status, None, None)?;
-    let (plan, state_dir) = (&loaded.plan, journal::state_dir(common.state_dir.as_deref())?);
-    let inspect = |client: &mut dyn NodeClient| readiness::inspect(plan, client, true);
-    let system = System::of(plan);
+    let inspect = |client: &mut dyn NodeClient| readiness::inspect(&loaded.plan, client, true);
     let mut fleet = readiness::read_only_fleet(common, &loaded)?;
-    Ok(survey((&mut files, plan, &system), Some(&state_dir), &mut fleet, inspect).0)
+    Ok(survey((&files, &loaded.plan, &common.system_of(&loaded.plan)), &common.state_dir()?, &mut fleet, inspect).0)
 }
 
 /// `plan`: that of `status`. `inspect` takes its looks.
 pub(crate) fn survey(
-    (files, plan, system): (&mut LoadedFiles, &Plan, &System),
-    state_dir: Option<&Path>,
+    (files, plan, system): (&LoadedFiles, &Plan, &System),
+    state_dir: &Path,
     fleet: &mut Fleet<LoginPrompter>,
     inspect: impl FnOnce(&mut dyn NodeClient) -> Inspection,
 ) -> (Situation, Inspection) {
-    let find_unfinished = || state_dir.map_or(Ok(None), |dir| journal::unfinished_of(dir, system));
+    let find_unfinished = || journal::unfinished_of(state_dir, system);
     // Thousands of stored runs take as long as the nodes, so both are read at the same time.
     let (inspection, all_finished) = std::thread::scope(|scope| {
         let runs = std::thread::Builder::new().spawn_scoped(scope, || matches!(find_unfinished(), Ok(None)));
@@ -57,7 +53,7 @@ pub(crate) fn survey(
     // A run may have begun or ended while the nodes answered.
     let unfinished = if all_finished && !is_locked { Ok(None) } else { find_unfinished().map_err(|e| e.message) };
     let run = unfinished.map(|run| {
-        let run = stored_run(state_dir?, run?);
+        let run = stored_run(state_dir, run?);
         let records = run.journal.as_ref().map(|(_, records)| records).filter(|_| run.holder.is_none() && !is_locked);
         (!records.is_some_and(|own| is_finished_elsewhere(&run.id, own, &reachable, fleet))).then_some(run)
     });

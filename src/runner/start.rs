@@ -1,118 +1,106 @@
-//! Plans one procedure and starts its run.
+//! Begins the runs of a [`RunPlan`]: refuses what is missing, and creates the journals.
 
-use super::dry_run::DryRun;
+use super::execution::{Ended, execute};
+use super::last_proof::{self, TestKind};
+use super::plans::RunPlan;
 use super::reason::require_reason;
-use super::roles::{Contact, attested_off};
+use super::{ActiveRun, PreparedRun, answer_flags, shared_screen, unattended};
 use crate::cli::{GlobalArgs, RunArgs};
-use crate::console::{CommandResult, is_interactive, warn};
-use crate::load::{self, LoadedPlan};
-use crate::runner::login_prompts::LoginPrompter;
-use crate::runner::{
-    ActiveRun, Direction, Folders, PreparedRun, check_node_and_step_names, parse_overrides, unattended,
-};
+use crate::console::CommandResult;
+use crate::load::LoadedPlan;
 use crate::ui::layout::time_span;
+use hawiz_control::resume::Direction;
 use hawiz_core::mask::Masker;
-use hawiz_core::plan::{Plan, Procedure};
+use hawiz_core::plan::Plan;
+use hawiz_core::plan::application::run_of_system;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::{self, Event};
 use hawiz_core::records::run_state::RunState;
-use hawiz_engine::RunResult;
 use hawiz_journal::journal::{self, Journal};
-use hawiz_nodes::session::Fleet;
 use hawiz_nodes::session::random_hex;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-pub fn run_procedure(common: &GlobalArgs, name: &str, args: &RunArgs) -> CommandResult {
-    let procedure = &Procedure::from(name);
-    let mut files = load::files(common, &args.set)?;
-    let target = load::target(&files, procedure, &args.set)?;
-    let contact = Contact::for_run(common, args)?;
-    let request = (procedure, target.as_ref(), None);
-    files.off = attested_off(common, &mut files, request, &args.answer.attest, &contact)?;
-    start(common, files.into_plan(procedure.clone(), target, None)?, args, None)
-}
-
-/// Runs a plan, or does its dry run. `fleet`: connections that a dry run can use again.
-pub fn start(
-    common: &GlobalArgs,
-    loaded: LoadedPlan,
-    args: &RunArgs,
-    fleet: Option<Fleet<LoginPrompter>>,
-) -> CommandResult {
-    if !args.dryrun {
-        // A run opens its own connections.
-        drop(fleet);
-        return run(common, loaded, args).map(|ended| ended.result.exit);
+impl RunPlan {
+    /// Runs it, or does its dry run.
+    pub fn carry_out(mut self, common: &GlobalArgs, args: &RunArgs) -> CommandResult {
+        if args.dryrun { self.dry_run(common, args) } else { Ok(self.start(common, args, TestKind::Failover)?.exit) }
     }
-    let (plan, site_folder, answer) = (&loaded.plan, &*loaded.site_folder, &args.answer);
-    check_node_and_step_names(plan, &answer.attest, &parse_overrides(&answer.overrides)?)?;
-    loaded.rollback_after.filter(|_| can_return(plan)).into_iter().for_each(|limit| warn(&limit_text(limit)));
-    DryRun { plan, site_folder, answer, values: BTreeMap::new(), run: None, fleet }.run(
-        common,
-        args.offline,
-        args.format,
-    )
-}
 
-pub(crate) struct EndedRun {
-    pub run: String,
-    pub target: Option<String>,
-    pub result: RunResult,
-    /// An absolute path.
-    pub state_dir: PathBuf,
-    /// Its connections, which are still open.
-    pub fleet: Fleet<LoginPrompter>,
-}
-
-pub(crate) fn run(common: &GlobalArgs, loaded: LoadedPlan, args: &RunArgs) -> Result<EndedRun, Fatal> {
-    let plan = &loaded.plan;
-    check_node_and_step_names(plan, &args.answer.attest, &parse_overrides(&args.answer.overrides)?)?;
-    let interactive = is_interactive();
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
-    let folders = Folders { site: &loaded.site_folder, state: &state_dir };
-    if !interactive {
-        let answers = (&loaded.answers, args.answer.yes);
-        unattended::require_answers(
-            common,
-            plan,
-            &RunState::default(),
-            answers,
-            (loaded.renewal.clone(), loaded.way_back.as_ref()),
-            folders,
-        )?;
+    /// Without a terminal, refuses a question that has no answer.
+    pub fn require_answers(&self, common: &GlobalArgs, args: &RunArgs) -> Result<(), Fatal> {
+        let state = RunState::default();
+        let runs = Vec::from_iter(self.plans().into_iter().map(|loaded| (loaded, &state)));
+        unattended::require_answers(common, &runs, args.answer.yes)
     }
-    check_state_dirs(plan, &state_dir)?;
-    let comment = require_reason(&loaded, &state_dir, args, interactive)?;
-    let prepared = PreparedRun::prepare(common, plan, interactive, &args.answer, folders)?;
-    let run = journal::new_run_id(plan.procedure.as_str(), plan.target.as_deref(), chrono::Utc::now());
-    let active = begin(prepared, &loaded, (&state_dir, &run), comment)?;
-    let state_dir = std::path::absolute(&state_dir).unwrap_or(state_dir);
-    let (result, fleet) = active.execute(Direction::Run);
-    Ok(EndedRun { run, target: plan.target.clone(), result, state_dir, fleet })
+
+    /// `kind`: what a failover among the runs proves.
+    pub fn start(&mut self, common: &GlobalArgs, args: &RunArgs, kind: TestKind) -> Result<Ended, Fatal> {
+        for system in &mut self.systems {
+            // A run opens its own connections.
+            system.fleet = None;
+        }
+        let (plans, mut args) = (self.plans(), args.clone());
+        answer_flags::for_each(&plans, &args.answer)?;
+        let state_dir = common.state_dir()?;
+        self.require_answers(common, &args)?;
+        for loaded in &plans {
+            check_state_dirs(&loaded.plan, &state_dir)?;
+            args.comment = require_reason(common, loaded, &args)?;
+        }
+        let prepared = PreparedRun::prepare(common, &plans, &args.answer)?;
+        let main = &plans.iter().rfind(|loaded| loaded.plan.failover.is_some()).unwrap_or(&plans[0]).plan;
+        let run = journal::new_run_id(main.procedure.as_str(), main.target.as_deref(), chrono::Utc::now());
+        if main.is_joint() {
+            shared_screen::print_heading(common, &plans, "");
+        }
+        let mut runs = Vec::new();
+        for (loaded, prepared) in plans.iter().zip(prepared) {
+            let is_last = runs.len() + 1 == plans.len();
+            runs.push(begin(common, prepared, loaded, &id_of(&loaded.plan, &run), args.comment.clone(), is_last)?);
+        }
+        for note in &self.notes {
+            runs[plans.len() - 1].record_note(note.clone())?;
+        }
+        let mut ended = execute(common, &state_dir, runs, Direction::Run, None, &self.notes);
+        for (system, ended) in self.systems.iter().zip(ended.systems.iter_mut().flatten()) {
+            if system.loaded.plan.failover.is_some() {
+                last_proof::record(&system.files, ended, kind);
+            }
+        }
+        Ok(ended)
+    }
+}
+
+/// The id under which the system of this plan records a run.
+pub(crate) fn id_of(plan: &Plan, run: &str) -> String {
+    if plan.is_joint() { run_of_system(run, plan.system_name()) } else { run.into() }
 }
 
 /// Creates the journal of a run, with its first records.
-pub(super) fn begin(
+fn begin(
+    common: &GlobalArgs,
     prepared: PreparedRun,
     loaded: &LoadedPlan,
-    (state_dir, run): (&Path, &str),
+    run: &str,
     comment: Option<String>,
+    is_last: bool,
 ) -> Result<ActiveRun, Fatal> {
-    let plan = &loaded.plan;
+    let plan = &Plan { sources: common.absolute_sources(&loaded.plan.sources), ..loaded.plan.clone() };
     // The operator may have typed a secret.
     let comment = comment.map(|text| Masker::new(prepared.secrets()).mask_all(&text));
     let comment = comment.map(|text| hawiz_nodes::secrets::environment_masker().mask_all(&text));
-    let mut journal = Journal::create(state_dir, &with_absolute_sources(plan), run, &prepared.actor)?;
+    let mut journal = Journal::create(&common.state_dir()?, plan, run, &prepared.actor)?;
     journal.reserve(journal_size_estimate(plan))?;
     let size_problem = journal.run_files().size_problem();
-    let mut active = prepared.attach_journal(journal, loaded.answers.clone(), &[], loaded.receivers.clone());
-    active.record_start(run_started_event(plan, run, comment))?;
+    let mut active = prepared.attach_journal(journal, loaded, &[], is_last);
+    active.record_start(run_started_event(common, &loaded.plan, run, comment))?;
     if let Some(text) = size_problem {
         active.record_note(text)?;
     }
-    loaded.rollback_after.filter(|_| can_return(plan)).map_or(Ok(()), |limit| active.set_limit(limit))?;
+    if let Some(limit) = loaded.rollback_after.filter(|_| can_return(plan)) {
+        active.set_limit(limit)?;
+    }
     Ok(active)
 }
 
@@ -125,22 +113,8 @@ pub(super) fn limit_text(limit: Duration) -> String {
     format!("rolls back by itself after a failure, or after {} without service", time_span(limit))
 }
 
-/// The plan as it is stored. A resume may be started in another folder, so its sources get absolute paths.
-fn with_absolute_sources(plan: &Plan) -> Plan {
-    let mut plan = plan.clone();
-    for source in &mut plan.sources {
-        if let Ok(path) = std::path::absolute(&source.path)
-            && path.exists()
-        {
-            source.path = path.display().to_string();
-        }
-    }
-    plan
-}
-
 /// The first record of a run.
-pub fn run_started_event(plan: &Plan, run: &str, comment: Option<String>) -> Event {
-    let relative = |path: &str| load::relative_to_cwd(Path::new(path)).display().to_string();
+pub fn run_started_event(common: &GlobalArgs, plan: &Plan, run: &str, comment: Option<String>) -> Event {
     Event::RunStarted {
         run: run.into(),
         format: event::FORMAT,
@@ -152,7 +126,7 @@ pub fn run_started_event(plan: &Plan, run: &str, comment: Option<String>) -> Eve
         plan: plan.digest.clone(),
         plan_hash: Some(plan.content_hash()),
         title: plan.title.clone(),
-        sources: plan.sources.iter().map(|s| relative(&s.path)).collect(),
+        sources: plan.sources.iter().map(|s| common.relative(&s.path)).collect(),
         stages: plan.stages.iter().map(|s| s.title.clone()).collect(),
         comment,
         marker: random_hex(8),
@@ -160,7 +134,7 @@ pub fn run_started_event(plan: &Plan, run: &str, comment: Option<String>) -> Eve
 }
 
 /// Refuses a plan that mounts, unmounts, links or copies a folder with records in it, here or on a node.
-pub(super) fn check_state_dirs(plan: &Plan, state_dir: &Path) -> Result<(), Fatal> {
+fn check_state_dirs(plan: &Plan, state_dir: &Path) -> Result<(), Fatal> {
     let resolve = |path: &Path| {
         let mut existing = path.to_path_buf();
         // A path that does not exist yet is resolved up to its nearest existing folder.

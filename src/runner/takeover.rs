@@ -3,29 +3,25 @@
 //! The control host that started the run may be lost. Up to five nodes of the run have a replica of its
 //! records, and the run continues from the newest replica.
 //!
-//! Invariant: no run is taken over while a node that can be reached is locked by it.
-//! Invariant: the plan is the run's own. Connections and programs on this machine come from its own site
-//! file, because a replica may have been changed.
+//! This module fetches the replicas. [`hawiz_control::takeover`] decides whether they are accepted.
 
-use super::locks::{connect_fleet, load_site, lock_status};
-use crate::cli::{GlobalArgs, InputArgs};
-use crate::load;
-use crate::load::application::Application;
-use crate::runner::fleet::merge_nodes;
+use super::locks::{connect_fleet, lock_status, nodes_with};
+use crate::load::{self, LoadedSite};
 use crate::runner::login_prompts::LoginPrompter;
-use crate::runner::run_selection::current_system;
-use crate::ui::report;
+use hawiz_control::resume::Direction;
+use hawiz_control::takeover::{
+    check_local_commands, merge_nodes, refuse_if_finished, refuse_if_locked, use_own_connections,
+};
 use hawiz_core::node_client::{NodeClient, Unreachable};
-use hawiz_core::plan::{Connection, Location, Node, Plan, Step, StepKind};
+use hawiz_core::plan::Plan;
+use hawiz_core::plan::application::{run_of_system, whole_run};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::Actor;
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::shell::ShellCommand;
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_journal::journal::{self, Journal, Replica, System};
 use hawiz_nodes::session::Fleet;
 use hawiz_nodes::session::random_hex;
-use hawiz_playbook::planner::FailoverRequest;
 use std::path::Path;
 use std::time::Duration;
 
@@ -46,10 +42,11 @@ pub struct FoundRun {
 
 impl FoundRun {
     /// Writes the run's records into the state directory of this machine. Returns notes about it.
-    pub fn adopt(self, state_dir: &Path) -> Result<Vec<String>, Fatal> {
-        let FoundRun { run, replica, node, mut notes, control_hosts } = self;
+    pub fn adopt(&self, state_dir: &Path) -> Result<Vec<String>, Fatal> {
+        let FoundRun { run, replica, node, notes, control_hosts } = self;
+        let mut notes = notes.clone();
         let actor = Actor::current().to_string();
-        let has_own_records = Journal::adopt(state_dir, &replica, &run, &actor, &control_hosts, &random_hex(8))?;
+        let has_own_records = Journal::adopt(state_dir, replica, run, &actor, control_hosts, &random_hex(8))?;
         let (utc, last_actor) = replica.last_record();
         let count = replica.records.len();
         let description = format!("the copy on {node}: {count} records, the last of {utc} by {last_actor}");
@@ -65,16 +62,48 @@ impl FoundRun {
     }
 }
 
-/// Finds the newest replica of a run. Changes nothing. `can_be_finished`: a rollback also works on a
-/// finished run.
-pub fn find(common: &GlobalArgs, node: &str, run: Option<String>, can_be_finished: bool) -> Result<FoundRun, Fatal> {
-    let mut site = load_site(common, node)?;
-    let is_named = run.is_some();
-    let (run, first) = find_on_node(common, &site, node, run, can_be_finished)?;
+/// Finds the named run, or the newest one of this site on the node, with the newest replica for each of its systems. Changes nothing.
+pub fn find(site: &LoadedSite, node: &str, named: Option<&str>, direction: Direction) -> Result<Vec<FoundRun>, Fatal> {
+    let candidates =
+        site.on(Some(node))?.into_iter().chain(&site.others).map(|system| find_on_node(system, node, named, direction));
+    let newest = candidates.min_by_key(|found| std::cmp::Reverse(found.as_ref().ok().map(|(run, _)| run.clone())));
+    let (run, first) = newest.expect("a system has the node")?;
+    if whole_run(&run) == run {
+        let system = site.system(first.plan.part_name());
+        return Ok(vec![newest_replica(system, node, (run, first), named.is_some(), direction)?]);
+    }
+    let names = first.plan.together.iter().map(|system| system.short_name());
+    names
+        .map(|name| find_part(site.system(Some(name)), node, &run_of_system(whole_run(&run), name), direction))
+        .collect()
+}
+
+/// A system with other nodes than the named one has its replicas there.
+fn find_part(system: &load::System, named: &str, run: &str, direction: Direction) -> Result<FoundRun, Fatal> {
+    let mut nodes = system.node_names();
+    nodes.sort_by_key(|node| node != named);
+    let mut attempts = nodes
+        .iter()
+        .map(|node| newest_replica(system, node, find_on_node(system, node, Some(run), direction)?, true, direction));
+    match attempts.next().expect("a system has nodes") {
+        Err(error) if error.exit == Exit::NotReady => attempts.find(Result::is_ok).unwrap_or(Err(error)),
+        first => first,
+    }
+}
+
+/// Compares the replica on this node with those on the others.
+fn newest_replica(
+    system: &load::System,
+    node: &str,
+    (run, first): (String, Replica),
+    is_named: bool,
+    direction: Direction,
+) -> Result<FoundRun, Fatal> {
+    let mut site = system.nodes()?;
     // The other nodes of the run, with the connections of this site file.
     site.nodes = merge_nodes(&first.plan, site.nodes)?;
     let names: Vec<String> = site.nodes.iter().map(|n| n.name.clone()).collect();
-    let mut fleet = connect_fleet(common, &site)?;
+    let mut fleet = connect_fleet(system, &site)?;
     let mut notes = Vec::new();
     let mut reachable = Vec::new();
     for (name, greeting) in names.iter().zip(fleet.greet_all(&names)) {
@@ -87,7 +116,15 @@ pub fn find(common: &GlobalArgs, node: &str, run: Option<String>, can_be_finishe
             )),
         }
     }
-    refuse_if_locked(&mut fleet, &reachable, &run)?;
+    let mut locked = Vec::new();
+    for name in &reachable {
+        if let Some((_, holder)) =
+            lock_status(&mut fleet, name, None)?.holder.filter(|(holding_run, _)| *holding_run == run)
+        {
+            locked.push((name.clone(), holder));
+        }
+    }
+    refuse_if_locked(&locked)?;
     let mut control_hosts = Vec::new();
     let hash = first.plan.content_hash();
     let mut newest = (first, node.to_string());
@@ -117,56 +154,38 @@ pub fn find(common: &GlobalArgs, node: &str, run: Option<String>, can_be_finishe
         }
     }
     let (mut replica, newest_node) = newest;
-    // The other systems of the run may not be finished.
-    let is_alone = replica.plan.together.is_empty();
-    if let Some(finished) = refuse_if_finished(&replica, &run, can_be_finished).err().filter(|_| is_alone) {
+    if let Err(finished) = refuse_if_finished(&run, &replica.plan, &RunState::from_records(&replica.records), direction)
+    {
         // The run that was meant may have its copies on other nodes.
         let later = if is_named { None } else { find_elsewhere(&mut fleet, &names, node, None) };
         let later = later.filter(|(_, later)| *later > run);
-        return Err(
-            later.map_or(finished, |found| no_replica_error(node, &found.1.clone(), Some(found), can_be_finished))
-        );
+        return Err(later.map_or(finished, |found| no_replica_error(node, &found.1.clone(), Some(found), direction)));
     }
     drop(fleet);
-    make_safe(common, &mut replica.plan, &run)?;
+    make_safe(system, &mut replica.plan, &run)?;
     Ok(FoundRun { run, replica, node: newest_node, notes, control_hosts })
 }
 
-/// The newest run on the node that belongs to a system of the application, or the named one, with its plan.
-pub(crate) fn find_in(application: &Application, node: &str, run: Option<String>) -> Result<(String, Plan), Fatal> {
-    let find = |system: &&load::application::System| {
-        let common = system.turn();
-        find_on_node(common, &load_site(common, node)?, node, run.clone(), false).map(|(run, found)| (run, found.plan))
-    };
-    let newest = |one: Result<(String, Plan), Fatal>, other: Result<(String, Plan), Fatal>| match (one, other) {
-        (Ok(one), Ok(other)) => Ok(if other.0 > one.0 { other } else { one }),
-        (one, other) => one.or(other),
-    };
-    application.on(Some(node))?.iter().map(find).reduce(newest).expect("a system has the node")
-}
-
 /// Prepares the plan of a replica for a run on this machine, or refuses it.
-pub(crate) fn make_safe(common: &GlobalArgs, plan: &mut Plan, run: &str) -> Result<(), Fatal> {
-    let site = load::site_nodes(common)?;
+pub(crate) fn make_safe(system: &load::System, plan: &mut Plan, run: &str) -> Result<(), Fatal> {
+    let site = system.nodes()?;
     use_own_connections(plan, &site.nodes, &site.secrets)?;
-    check_local_commands(common, plan, run)?;
-    for source in plan.sources.iter_mut().filter(|s| s.what == "site") {
-        if let Ok(path) = std::path::absolute(&site.path) {
-            source.path = path.display().to_string();
-        }
+    let files = || system.files().map(|files| files.for_run(plan));
+    check_local_commands(run, plan, || files()?.plan_again(plan), || files().ok()?.plan_of_release(plan))?;
+    for source in plan.sources.iter_mut().filter(|source| source.what == "site") {
+        source.path = system.common.absolute(&site.path).display().to_string();
     }
     Ok(())
 }
 
 /// Selects the run on the node that the operator named, and reads its replica there.
 fn find_on_node(
-    common: &GlobalArgs,
-    site: &load::SiteNodes,
+    system: &load::System,
     node: &str,
-    run: Option<String>,
-    rolls_back: bool,
+    run: Option<&str>,
+    direction: Direction,
 ) -> Result<(String, Replica), Fatal> {
-    let mut fleet = connect_fleet(common, site)?;
+    let mut fleet = connect_fleet(system, &nodes_with(system, node)?)?;
     let unreachable = |u: Unreachable| {
         Fatal::new(Exit::NotReady, format!("cannot reach {}: {}", u.node, u.why())).hint(u.hint.unwrap_or_default())
     };
@@ -176,14 +195,13 @@ fn find_on_node(
         None => runs.first().cloned(),
     };
     if wanted.is_none() {
-        let names: Vec<String> = site.nodes.iter().map(|n| n.name.clone()).collect();
-        let found = find_elsewhere(&mut fleet, &names, node, run.as_deref());
-        return Err(no_replica_error(node, run.as_deref().unwrap_or_default(), found, rolls_back));
+        let found = find_elsewhere(&mut fleet, &system.node_names(), node, run);
+        return Err(no_replica_error(node, run.unwrap_or_default(), found, direction));
     }
     let mut read = |run: &str| {
         let fetched = fleet.fetch_replicas(&[node.to_string()], run).pop().expect("one was requested");
         let fetched = fetched.map_err(unreachable)?.filter(|fetched| !fetched.is_missing());
-        let fetched = fetched.ok_or_else(|| no_replica_error(node, run, None, rolls_back))?;
+        let fetched = fetched.ok_or_else(|| no_replica_error(node, run, None, direction))?;
         Replica::read(run, &fetched.plan, &fetched.journals)
     };
     if let Some(run) = wanted.filter(|_| run.is_some()) {
@@ -191,8 +209,8 @@ fn find_on_node(
         return Ok((run, replica));
     }
     let mut last = None;
-    let system = |run: &str| Ok(System::of(&last.insert(read(run)?).plan));
-    let run = newest_run(runs, node, current_system(common)?.as_ref(), system)?;
+    let system_of = |run: &str| Ok(System::of(&last.insert(read(run)?).plan));
+    let run = newest_run(runs, node, Some(&system.as_recorded()), system_of)?;
     Ok((run, last.expect("the selected run was read last")))
 }
 
@@ -216,12 +234,13 @@ pub fn find_elsewhere(
 }
 
 /// `run`: empty for any run. `found`: a node that has a copy, and of which run.
-fn no_replica_error(node: &str, run: &str, found: Option<(String, String)>, rolls_back: bool) -> Fatal {
+fn no_replica_error(node: &str, run: &str, found: Option<(String, String)>, direction: Direction) -> Fatal {
     let run = if run.is_empty() { "any run".to_string() } else { format!("run `{run}`") };
     let error = Fatal::new(Exit::NotReady, format!("{node} has no copy of {run}"));
     match found {
         Some((other, run)) => {
-            let command = SuggestedCommand::TakeOver { run, from: other.clone(), rolls_back };
+            let command =
+                SuggestedCommand::TakeOver { run, from: other.clone(), rolls_back: direction == Direction::RollBack };
             error.hint(Hint::command(format!("{other} has one"), command))
         }
         None => error.hint("up to five nodes that a run has locked have a copy of it; try another node"),
@@ -254,118 +273,13 @@ fn different_plans_error(run: &str, node: &str, other: &str) -> Fatal {
     Fatal::new(Exit::NotReady, text).hint("nothing was run; find out who changed it, then start a new run")
 }
 
-/// Replaces the connections and secret commands of a plan by those of this machine's site file.
-fn use_own_connections(plan: &mut Plan, site: &[Node], secrets: &[(String, Vec<String>)]) -> Result<(), Fatal> {
-    plan.nodes = merge_nodes(plan, site.to_vec())?;
-    plan.here = plan.nodes.iter().find(|n| n.how == Connection::Local).map(|n| n.name.clone());
-    for secret in &mut plan.secrets {
-        secret.argv = secrets.iter().find(|(name, _)| *name == secret.name).map(|(_, argv)| argv.clone());
-    }
-    match plan.failover.as_mut().and_then(|f| f.instead.as_mut()) {
-        Some(unplanned) => use_own_connections(unplanned, site, secrets),
-        None => Ok(()),
-    }
-}
-
-/// All steps of a plan, with those of its proofs.
-fn all_steps(plan: &Plan) -> impl Iterator<Item = &Step> {
-    let proofs = plan.proof.iter().chain(&plan.closing).chain(&plan.undone).chain(&plan.standby).chain(&plan.alive);
-    plan.steps().chain(proofs.flat_map(|p| &p.steps))
-}
-
-/// The steps that run commands on this machine.
-fn local_steps(plan: &Plan) -> impl Iterator<Item = &Step> {
-    let is_local = |place: &Location| match place {
-        Location::Here => true,
-        Location::Node(node) => plan.here.as_ref() == Some(node),
-        // The role may be given to this machine.
-        Location::Role(_) | Location::OneOf { .. } => plan.here.is_some(),
-    };
-    let has_local_look =
-        move |s: &Step| matches!(&s.what, StepKind::Check(c) if c.looks.iter().any(|(place, _)| is_local(place)));
-    all_steps(plan).filter(move |s| is_local(&s.place) || has_local_look(s))
-}
-
-/// Refuses commands for this machine that its own playbook does not have: someone with access to a node
-/// could have written them into the replica.
-fn check_local_commands(common: &GlobalArgs, plan: &Plan, run: &str) -> Result<(), Fatal> {
-    if local_steps(plan).chain(local_steps(plan.in_force(true))).next().is_none() {
-        return Ok(());
-    }
-    let refuse = |why: String| {
-        let text = format!("run `{run}` has steps for this machine, and a copy's commands are not started here: {why}");
-        let hint = "use the playbook of that run (--playbook FILE), or a host that is none of its nodes";
-        Fatal::new(Exit::Usage, text).hint(hint)
-    };
-    let mut files = load::files(common, &InputArgs::default()).map_err(|e| refuse(e.message))?;
-    files.use_inputs(&plan.inputs);
-    files.off.clone_from(&plan.off);
-    let roles = plan.failover.as_ref().map(|f| FailoverRequest {
-        from: f.from.clone(),
-        to: plan.target.clone(),
-        unplanned: f.unplanned,
-    });
-    let target = plan.target.clone().filter(|_| roles.is_none());
-    let own = files.make_plan(plan.procedure.clone(), target, roles).map_err(|e| refuse(e.message))?;
-    let difference = difference(plan, &own).or_else(|| difference(plan.in_force(true), own.in_force(true)));
-    difference.map_or(Ok(()), |title| Err(refuse(format!("`{title}` is not the same in the playbook of this host"))))
-}
-
-/// The title of the first step for this machine that the other plan does not have, with the same
-/// functions. Returns `None` if there is none.
-fn difference(plan: &Plan, own: &Plan) -> Option<String> {
-    let body = |plan: &Plan, name: &String| plan.functions.iter().find(|(n, _)| n == name).map(|(_, b)| b.clone());
-    let has_same_functions = |c: &ShellCommand| c.functions.iter().all(|name| body(plan, name) == body(own, name));
-    let is_same = |step: &Step| {
-        let mut same = plan.env == own.env && all_steps(own).any(|s| s == step) && plan.guard(step) == own.guard(step);
-        step.for_commands(|c| same &= has_same_functions(c));
-        plan.guard(step).into_iter().for_each(|look| same &= has_same_functions(&look.command));
-        same
-    };
-    let step = local_steps(plan).find(|step| !is_same(step)).map(|step| step.title.render());
-    let address_checks_differ = plan.here.is_some() && plan.here == plan.target && plan.moving != own.moving;
-    step.or_else(|| address_checks_differ.then(|| "is another machine using the addresses".to_string()))
-}
-
-/// The hawiz that holds a lock of the run may still be working.
-fn refuse_if_locked(fleet: &mut Fleet<LoginPrompter>, nodes: &[String], run: &str) -> Result<(), Fatal> {
-    let mut locked = Vec::new();
-    for node in nodes {
-        let status = lock_status(fleet, node, None)?;
-        if let Some((_, holder)) = status.holder.filter(|(holding_run, _)| holding_run == run) {
-            locked.push((node, holder));
-        }
-    }
-    if locked.is_empty() {
-        return Ok(());
-    }
-    let holders: Vec<String> = locked.iter().map(|(node, holder)| format!("{node} is held by {holder}")).collect();
-    let unlock = SuggestedCommand::Unlock(locked[0].0.clone());
-    Err(Fatal::new(Exit::Locked, format!("the run may be alive: {}", holders.join("; ")))
-        .hint(Hint::command("when it is really gone", unlock)))
-}
-
-fn refuse_if_finished(replica: &Replica, run: &str, can_be_finished: bool) -> Result<(), Fatal> {
-    let state = RunState::from_records(&replica.records);
-    if can_be_finished && state.steps_to_undo().is_empty() && !state.undoing && !state.refused() {
-        return Err(nothing_to_undo_error(run));
-    }
-    if can_be_finished || state.resumable() { Ok(()) } else { Err(finished_error(run, &state)) }
-}
-
-pub fn finished_error(run: &str, state: &RunState) -> Fatal {
-    let verdict = state.finished.map(|(verdict, _)| report::verdict(verdict)).unwrap_or("ended");
-    Fatal::new(Exit::Usage, format!("run `{run}` is finished ({verdict}); there is nothing to continue"))
-}
-
-pub fn nothing_to_undo_error(run: &str) -> Fatal {
-    Fatal::new(Exit::Usage, format!("nothing of run `{run}` is left to undo"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hawiz_core::plan::SourceFile;
+    use crate::cli::{GlobalArgs, InputArgs};
+    use hawiz_control::takeover::local_steps;
+    use hawiz_core::plan::{Connection, Node, SourceFile};
+    use hawiz_playbook::planner::FailoverRequest;
 
     fn node(name: &str, how: &str, address: Option<&str>) -> Node {
         let text = format!("{{\"name\":\"{name}\",\"how\":{how},\"vars\":[]}}");
@@ -462,9 +376,10 @@ mod tests {
                 let path = dir.join(host).join("hawiz.toml");
                 fs::create_dir_all(dir.join(host)).unwrap();
                 fs::write(&path, site.to_string()).unwrap();
-                Flags::parse_from(["hawiz", "--site", path.to_str().unwrap()]).common
+                let common = Flags::parse_from(["hawiz", "--site", path.to_str().unwrap()]).common;
+                LoadedSite::read(&common, &InputArgs::default()).unwrap().whole
             });
-            let mut files = load::files(&first, &InputArgs::default()).unwrap_or_else(|e| panic!("{}", e.message));
+            let files = first.files().unwrap();
             let group = files.site.nodes[0].1.group.as_ref().map(|group| group.value.clone());
             let mut nodes =
                 files.site.nodes.iter().filter(|(_, n)| n.group.as_ref().map(|g| &g.value) == group.as_ref());
@@ -478,6 +393,27 @@ mod tests {
                 assert_eq!(make_safe(&second, &mut replica, "R").map_err(|e| e.message), Ok(()), "{name}");
             }
             fs::remove_dir_all(dir).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_control_host_that_is_a_node_accepts_the_plans_of_c092caba_unless_they_were_edited() {
+        for name in ["service", "postgres", "mariadb", "valkey", "xcat", "brest", "osmh", "rhel-ha-aws"] {
+            let folder = format!("{}/tests/data/released-c092caba/{name}", env!("CARGO_MANIFEST_DIR"));
+            let packed = fs::File::open(format!("{folder}/plans/failover.json.gz")).unwrap();
+            let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
+            let mut plan: Plan =
+                serde_json::from_value(serde_json::from_str::<serde_json::Value>(&text).unwrap()["plan"].take())
+                    .unwrap();
+            let common = Flags::parse_from(["hawiz", "--site", &format!("{folder}/hawiz.toml")]).common;
+            let files = LoadedSite::read(&common, &InputArgs::default()).unwrap().whole.files().unwrap().for_run(&plan);
+            let check = |plan: &Plan| {
+                check_local_commands("R", plan, || files.plan_again(plan), || files.plan_of_release(plan))
+            };
+            plan.here = plan.source().map(String::from).or(plan.target.clone());
+            assert_eq!(check(&plan).map_err(|error| error.message), Ok(()), "{name}");
+            plan.functions.iter_mut().for_each(|(_, text)| text.0.extend(b"\nid"));
+            assert!(check(&plan).is_err(), "{name}");
         }
     }
 }

@@ -4,9 +4,10 @@
 //!
 //! Invariant: all missing and wrong answers are reported at once, with a file to fill in.
 
-use super::{Folders, fleet, login_prompts};
+use super::readiness::read_only_fleet;
 use crate::cli::GlobalArgs;
 use crate::console::{self, print};
+use crate::load::LoadedPlan;
 use crate::prompt::answers;
 use crate::ui::OutputFormat;
 use hawiz_core::plan::{Gate, Plan, Step, StepKind};
@@ -15,60 +16,43 @@ use hawiz_core::records::event::Outcome;
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::suggestion::Hint;
 use hawiz_engine::{self as engine, inspect};
-use hawiz_playbook::site::AnswersFile;
 use std::collections::BTreeSet;
 
-/// Refuses a run with a question that has no answer. `state`: what a resumed run did before. `renewal`: how to renew the
-/// digests of the file. A resumed run has no such hint, because it keeps its plan whatever the files say today.
-pub(crate) fn require_answers(
-    common: &GlobalArgs,
-    plan: &Plan,
-    state: &RunState,
-    (answers, yes): (&AnswersFile, bool),
-    (renewal, way_back): (Option<Hint>, Option<&Plan>),
-    folders: Folders,
-) -> Result<(), Fatal> {
-    let (remaining, missing) = unanswered(plan, state, (answers, yes), folders);
+/// Without a terminal, refuses runs with a question that has no answer. Each one comes with what it did before.
+pub(crate) fn require_answers(common: &GlobalArgs, runs: &[(&LoadedPlan, &RunState)], yes: bool) -> Result<(), Fatal> {
+    if console::is_interactive() {
+        return Ok(());
+    }
+    let (mut remaining, mut missing) = (Vec::new(), Vec::new());
+    let mut hint = Hint::from("`--yes` answers plain gates; an answers file to fill in (--answers FILE) is on stdout");
+    for (loaded, state) in runs {
+        let plan = remaining_plan(&loaded.plan, state);
+        if !answers::missing_answers(&plan, &loaded.answers, yes, &BTreeSet::new()).is_empty() {
+            let idle =
+                inspect::inspect_remaining(&plan, &mut read_only_fleet(common, loaded)?, false, state.values.clone())
+                    .idle;
+            let own = answers::missing_answers(&plan, &loaded.answers, yes, &idle);
+            if answers::outdated(&plan, &loaded.answers, false).iter().any(|line| own.contains(line)) {
+                let is_kept = "the run keeps the plan with which it began; a file with its digests is on stdout";
+                hint = loaded.renewal.clone().unwrap_or(is_kept.into());
+            }
+            missing.extend(own.iter().map(|line| plan.with_system(line)));
+        }
+        remaining.push((plan, loaded.way_back.as_ref()));
+    }
     if missing.is_empty() {
         return Ok(());
     }
-    let is_outdated = answers::outdated(&remaining, answers, false).iter().any(|line| missing.contains(line));
-    let hint = match (is_outdated, renewal) {
-        (true, Some(renewal)) => renewal,
-        (true, None) => "the run keeps the plan with which it began; a file with its digests is on stdout".into(),
-        (false, _) => FILL_IN.into(),
-    };
-    Err(refusal(common, &missing, &answers::template(&remaining, way_back)).hint(hint))
-}
-
-pub(super) const FILL_IN: &str =
-    "`--yes` answers plain gates; an answers file to fill in (--answers FILE) is on stdout";
-
-/// What is left of the plan, and its questions without an answer.
-pub(super) fn unanswered(
-    plan: &Plan,
-    state: &RunState,
-    (answers, yes): (&AnswersFile, bool),
-    folders: Folders,
-) -> (Plan, Vec<String>) {
-    let remaining = remaining_plan(plan, state);
-    if answers::missing_answers(&remaining, answers, yes, &BTreeSet::new()).is_empty() {
-        return (remaining, Vec::new());
-    }
-    let prompter = login_prompts::answers_from_environment();
-    let mut fleet = fleet::connect_fleet(&remaining, folders.site, folders.state, prompter);
-    let idle = inspect::inspect_remaining(&remaining, &mut fleet, false, state.values.clone()).idle;
-    let missing = answers::missing_answers(&remaining, answers, yes, &idle);
-    (remaining, missing)
-}
-
-pub(super) fn refusal(common: &GlobalArgs, missing: &[String], template: &str) -> Fatal {
     if console::output_format(common) != OutputFormat::Json {
+        let template = match &remaining[..] {
+            [(plan, way_back)] if !plan.is_joint() => answers::template(plan, *way_back),
+            plans => answers::template_of_systems(plans),
+        };
         // Standard output, so that `> answers.toml` saves the file to fill in.
         print(&format!("{}\n", template.trim_end()));
     }
     let text = format!("there is no terminal, and these have no answer; nothing was run:\n  {}", missing.join("\n  "));
-    Fatal::new(Exit::NotReady, text)
+    Err(Fatal::new(Exit::NotReady, text).hint(hint))
 }
 
 /// The part of a plan that can still ask something. It follows the rules by which the engine resumes a run.

@@ -13,29 +13,12 @@ use hawiz_core::records::event::{Event, NOT_NEEDED, Record, Verdict};
 use hawiz_core::records::next_step::NextStep;
 use hawiz_core::records::service_time::ServiceTime;
 
-/// The text of a verdict.
-pub fn verdict(v: Verdict) -> &'static str {
-    match v {
-        Verdict::Completed => "done and verified",
-        Verdict::Degraded => "done, but steps failed or were skipped",
-        Verdict::Declined => "declined; nothing was changed",
-        Verdict::NotReady => "not ready; nothing was changed",
-        Verdict::Locked => "another run holds the lock, or took it",
-        Verdict::Stopped => "stopped; changes made so far are still in place",
-        Verdict::Failed => "failed; changes made so far are still in place",
-        Verdict::Unknown => "the outcome of a step is unknown",
-        Verdict::RolledBack => "rolled back",
-        Verdict::Stuck => "stuck: an undo failed",
-        Verdict::Dry => "continued as a dry run; no further changes",
-    }
-}
-
 /// The same for a finished run with a remark: `why` names the steps that were not verified.
 pub fn ended(v: Verdict, why: Option<&str>) -> String {
     match (v, why) {
         (Verdict::Completed, Some(why)) => format!("done; {why}"),
-        (Verdict::Degraded, Some(why)) => format!("{}; {why}", verdict(v)),
-        _ => verdict(v).to_string(),
+        (Verdict::Degraded, Some(why)) => format!("{}; {why}", v.describe()),
+        _ => v.describe().to_string(),
     }
 }
 
@@ -79,7 +62,7 @@ pub fn final_summary(end: &RunEnd<'_>, style: &Style) -> Vec<String> {
     let done = matches!(end.verdict, Verdict::Completed | Verdict::Degraded);
     let verdict_text = match (end.verdict, end.why) {
         (Verdict::Completed, Some(_)) => "Done.".to_string(),
-        _ => sentence(verdict(end.verdict)),
+        _ => sentence(end.verdict.describe()),
     };
     // The engine reports an outage first.
     let (down, rest) = match end.next.split_first() {

@@ -122,6 +122,24 @@ fn one_question_moves_all_in_their_order_and_one_id_names_the_run() {
 }
 
 #[test]
+fn a_command_reads_the_site_file_only_once() {
+    let cluster = active_on_a();
+    let text = fs::read_to_string(cluster.dir.join("hawiz.toml")).unwrap();
+    let text = text.replace("playbook.toml", &format!("{}/playbook.toml", cluster.dir.display()));
+    for command in
+        ["status", "nodes", "validate", "check failover", "failover --dryrun", "settle", "drill --live --yes"]
+    {
+        let mut command = cluster.command(&Vec::from_iter(command.split(' ').chain(["--site", "/dev/stdin"])));
+        // A second read of the pipe would find it empty.
+        let (pipe, mut writer) = std::io::pipe().unwrap();
+        std::io::Write::write_all(&mut writer, text.as_bytes()).unwrap();
+        drop(writer);
+        let ended = command.stdin(pipe).output().unwrap();
+        assert!(ended.status.success(), "{command:?}: {ended:?}");
+    }
+}
+
+#[test]
 fn one_answers_file_answers_all_systems() {
     let cluster = active_on_a();
     let refused = hawiz(&cluster, "failover").exits_with(4);

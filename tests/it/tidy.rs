@@ -140,6 +140,13 @@ fn no_subcommand_imports_another_one() {
 }
 
 #[test]
+fn no_command_depends_on_the_state_of_its_thread_or_returns_to_a_folder() {
+    let places = ["src", "crates/core", "crates/control", "crates/engine"];
+    let found = offenders(&places, &["thread_local!", "set_current_dir"], &["src/load/paths.rs"]);
+    assert_none(found, "pass the system as an argument, and make a path absolute");
+}
+
+#[test]
 fn only_commands_know_about_a_dry_run() {
     let found = offenders(
         &["src", "crates"],
@@ -212,7 +219,7 @@ const READS_TEXT: &[(&str, usize)] = &[
     ("src/runner/check_results.rs", 1),
     ("src/runner/login_prompts.rs", 1),
     ("src/runner/notify/delivery.rs", 5),
-    ("src/runner/takeover.rs", 2),
+    ("crates/control/src/takeover.rs", 2),
     ("crates/core/src/plan/concerns.rs", 2),
     ("crates/core/src/plan/identity.rs", 1),
     ("crates/core/src/plan/mod.rs", 2),
@@ -236,7 +243,8 @@ fn no_further_decision_reads_a_sentence_an_id_or_shell_text() {
     }
     assert!(!reads_meaning_from_text("nodes.contains(&node) && steps.find(Step::is_change)"));
 
-    let runs = ["check", "drill", "resume", "settle", "status"].map(|name| format!("src/commands/{name}"));
+    let runs = ["check", "drill", "resume", "settle", "setup", "status", "uninstall"]
+        .map(|name| format!("src/commands/{name}"));
     let libraries =
         ["crates/control/", "crates/engine/", "crates/core/src/plan/", "crates/core/src/records/", "src/runner/"];
     let decides = |name: &String| runs.iter().map(String::as_str).chain(libraries).any(|place| name.starts_with(place));

@@ -8,7 +8,7 @@ use crate::situation::{HeldLock, WaysOn};
 use crate::state::SystemState;
 use crate::{Nodes, Situation, reachable_nodes};
 use hawiz_core::plan::application::whole_run;
-use hawiz_core::plan::{LookAnswer, Plan, Step};
+use hawiz_core::plan::{LookAnswer, Plan, Procedure, Step};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::suggestion::{Hint, SuggestedCommand as Command};
@@ -121,14 +121,16 @@ pub fn groups(all: &[Placement]) -> Vec<Vec<usize>> {
 }
 
 /// Whether these systems must be on one node.
-pub fn is_tied(all: &[Placement], group: &[usize]) -> bool {
+pub fn are_colocated(all: &[Placement], group: &[usize]) -> bool {
     group.iter().any(|at| !all[*at].has_route)
 }
 
 fn places<'p>(all: &'p [Placement], group: &[usize]) -> Vec<&'p String> {
     let mut places = Vec::new();
     for place in group.iter().filter_map(|at| all[*at].place()) {
-        places.extend((!places.contains(&place)).then_some(place));
+        if !places.contains(&place) {
+            places.push(place);
+        }
     }
     places
 }
@@ -139,7 +141,7 @@ fn describe(all: &[Placement], group: &[usize]) -> String {
 
 /// A split brain comes first, so its system is left to its own advice.
 pub fn apart(all: &[Placement]) -> Option<Apart> {
-    let is_clear = |group: &Vec<usize>| is_tied(all, group) && group.iter().all(|at| all[*at].holders.len() < 2);
+    let is_clear = |group: &Vec<usize>| are_colocated(all, group) && group.iter().all(|at| all[*at].holders.len() < 2);
     let group = groups(all).into_iter().filter(is_clear).find(|group| places(all, group).len() > 1)?;
     let move_to = |node: &&String| Advice {
         purpose: format!("Bring all to {node}"),
@@ -174,6 +176,28 @@ pub fn join(situations: &mut [Situation], all: &[Placement]) -> usize {
     first
 }
 
+/// The state of the whole site, and the exit code of `status`.
+pub fn overall_state(situations: &[Situation]) -> (SystemState, Exit) {
+    let states = || situations.iter().map(Situation::state);
+    let worst = states().map(|(state, _)| state).max().unwrap_or(SystemState::Unknown);
+    let is_running = worst != SystemState::SplitBrain && states().any(|(state, _)| state == SystemState::RunInProgress);
+    let exit = states().fold(Exit::Ok, |worst, (_, exit)| worst.most_severe(exit));
+    (if is_running { SystemState::RunInProgress } else { worst }, exit)
+}
+
+/// `first`: the result of [`join`]. While that system is down or has a run, the commands for the others would fail, or are the same.
+pub fn overall_advice(situations: &[Situation], first: usize) -> Vec<Advice> {
+    let mut all = situations[first].advice();
+    if situations[first].state().0 < SystemState::Unknown && situations[first].work.run.is_none() {
+        for advice in situations.iter().flat_map(Situation::advice) {
+            if all.iter().all(|known| known.command.to_string() != advice.command.to_string()) {
+                all.push(advice);
+            }
+        }
+    }
+    all
+}
+
 /// A takeover of a run and a failover of all systems meet the locks of each system. So these come first in the advice.
 fn share_locks(situations: &mut [Situation], first: usize) {
     let Situation { work, apart, .. } = &situations[first];
@@ -189,6 +213,35 @@ fn share_locks(situations: &mut [Situation], first: usize) {
             work.stopped = None;
         }
     }
+}
+
+/// Puts the systems of the site file in the order of a procedure. What stops or removes them begins with the outermost one.
+pub fn in_order<T>(procedure: &Procedure, mut systems: Vec<T>) -> Vec<T> {
+    if matches!(procedure, Procedure::Deactivate | Procedure::Rejoin | Procedure::Uninstall | Procedure::Settle) {
+        systems.reverse();
+    }
+    systems
+}
+
+/// The systems that an activation of this node leaves where they are, because they have a route.
+pub fn active_elsewhere<'p>(all: &'p [Placement], node: &String) -> Vec<&'p Placement> {
+    let routed = groups(all).into_iter().filter(|group| !are_colocated(all, group)).flatten().map(|at| &all[at]);
+    routed.filter(|system| system.is_whole && system.place() != Some(node)).collect()
+}
+
+/// The target that an earlier plan has chosen for a system with the same nodes.
+pub fn shared_target<'p>(nodes: &[String], mut earlier: impl Iterator<Item = &'p Plan>) -> Option<String> {
+    earlier
+        .find(|plan| plan.all.len() == nodes.len() && plan.all.iter().all(|node| nodes.contains(node)))?
+        .target
+        .clone()
+}
+
+/// What a failover does with a system if no node is asked: it moves if it has the nodes of the request.
+pub fn order_by_name(request: &FailoverRequest, has_node: impl Fn(&str) -> bool) -> Option<Order> {
+    let to = request.to.clone().filter(|to| has_node(to));
+    let is_selected = request.from.as_deref().map_or(to == request.to, has_node);
+    is_selected.then(|| Order::Failover { from: request.from.clone(), to, unplanned: request.unplanned })
 }
 
 /// The systems that a failover moves, in their order, each with its index.
@@ -218,27 +271,27 @@ fn select_in(all: &[Placement], group: &[usize], request: &FailoverRequest) -> R
         return Ok(Vec::new());
     }
     let is_any_lost = all.iter().any(Placement::is_lost);
-    let is_meant = |system: &Placement| match from {
+    let is_selected = |system: &Placement| match from {
         Some(from) => {
             system.holders.contains(from) || system.holders.is_empty() && system.place().is_none_or(|p| p == from)
         }
         None if *unplanned && is_any_lost => system.is_lost(),
         None => !system.is_whole || system.place() != to.as_ref(),
     };
-    let (meant, others): (Vec<usize>, Vec<usize>) = group.iter().partition(|at| is_meant(&all[**at]));
-    if meant.is_empty() {
+    let (selected, others): (Vec<usize>, Vec<usize>) = group.iter().partition(|at| is_selected(&all[**at]));
+    if selected.is_empty() {
         return Ok(Vec::new());
     }
-    if to.is_none() && from.is_none() && places(all, &meant).len() > 1 {
+    if to.is_none() && from.is_none() && places(all, &selected).len() > 1 {
         let text = format!("the systems are on different nodes: {}", describe(all, group));
         return Err(Fatal::new(Exit::NotReady, text).hint("name the node that is to have all of them: --to NODE"));
     }
-    let followers = if is_tied(all, group) { others } else { Vec::new() };
+    let followers = if are_colocated(all, group) { others } else { Vec::new() };
     to = to.or_else(|| followers.iter().find_map(|at| all[*at].place().cloned()));
     // Without any holder or record, the failover of the first system says what is missing.
     let is_known = group.iter().any(|at| all[*at].place().is_some());
     let order = |at: usize| {
-        let (system, is_meant) = (&all[at], meant.contains(&at));
+        let (system, is_selected) = (&all[at], selected.contains(&at));
         let is_there = to.is_some() && system.place() == to.as_ref() && system.holders.len() < 2;
         let has_source = !system.holders.is_empty()
             || !system.unknown.is_empty()
@@ -250,17 +303,17 @@ fn select_in(all: &[Placement], group: &[usize], request: &FailoverRequest) -> R
                 // With two holders, its own failover says what is wrong.
                 from: from
                     .as_ref()
-                    .filter(|_| is_meant)
+                    .filter(|_| is_selected)
                     .or(system.place().filter(|_| system.holders.len() < 2))
                     .cloned(),
                 to: to.clone(),
-                unplanned: *unplanned && is_meant,
+                unplanned: *unplanned && is_selected,
             },
             _ => Order::Activate(to.clone()),
         };
         Some((at, order))
     };
-    Ok(meant.iter().chain(&followers).copied().filter_map(order).collect())
+    Ok(selected.iter().chain(&followers).copied().filter_map(order).collect())
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use crate::advice::Advice;
 use crate::situation::{Role, WaysOn};
-use crate::{Nodes, Situation};
+use crate::{Nodes, Plans, Situation};
 use hawiz_core::node_client::{LockResult, NodeClient, closed};
 use hawiz_core::plan::{self, Change, Gate, Location, Look, OnFailure, Plan, Procedure, Stage, Step, StepKind, Undo};
 use hawiz_core::problem::{Exit, Fatal};
@@ -78,6 +78,14 @@ impl Situation {
     }
 }
 
+/// Whether it is a step of the activation on a node that cannot be active itself. Another activation then makes it.
+pub fn is_missed_by_router(files: &dyn Plans, debt: &Debt, active: &str) -> bool {
+    let DebtKind::Step(instance) = &debt.owes else { return false };
+    files.plan(Procedure::Activate, Some(active.into())).is_ok_and(|plan| {
+        !debt.is_temporary && !plan.all.contains(&debt.node) && plan.steps().any(|step| step.instance == *instance)
+    })
+}
+
 /// The plan that undoes a temporary change which a run has left. `None` for any other debt, and if the undo is no command.
 pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
     let DebtKind::Step(instance) = &debt.owes else { return None };
@@ -125,7 +133,7 @@ pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
     plan.proof.extend(plan.undone.take());
     (plan.target, plan.closing, plan.failover, plan.reactivation, plan.rto, plan.rpo) = Default::default();
     (plan.standby, plan.fences, plan.moving, plan.alive, plan.service, plan.guards, plan.off) = Default::default();
-    (plan.short_forms, plan.objects, plan.decisions) = Default::default();
+    (plan.short_forms, plan.objects, plan.decisions, plan.together) = Default::default();
     let mut secrets = Vec::new();
     plan.stages[0].for_commands(|command| secrets.extend(command.stdin.iter().flat_map(|stdin| stdin.0.clone())));
     plan.secrets.retain(|secret| secrets.contains(&hawiz_core::shell::StdinPart::Secret(secret.name.clone())));

@@ -10,7 +10,7 @@ use hawiz_core::records::event::Remark;
 
 /// The time of the newest data on a node, in seconds since 1970. `None` if the system has no copy there. `Some(None)` if that
 /// time is not known.
-pub fn time_of_data(files: &mut dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Option<i64>> {
+pub fn time_of_data(files: &dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Option<i64>> {
     files.playbook().standby()?;
     if !files.playbook().has_shipped(Procedure::Diagnose) {
         return Some(None);
@@ -24,7 +24,7 @@ pub fn time_of_data(files: &mut dyn Plans, node: &str, nodes: &mut Nodes) -> Opt
 
 impl Situation {
     /// Each node with its lines.
-    pub fn diagnose(&self, files: &mut dyn Plans, nodes: &mut Nodes) -> Vec<(String, Vec<String>)> {
+    pub fn diagnose(&self, files: &dyn Plans, nodes: &mut Nodes) -> Vec<(String, Vec<String>)> {
         let (stage, asked) = match self.state().0 {
             _ if !files.playbook().has_shipped(Procedure::Diagnose) => return Vec::new(),
             SystemState::SplitBrain => ("diagnose/writes", self.holders()),

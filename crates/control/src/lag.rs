@@ -16,7 +16,7 @@ pub struct Lag {
 }
 
 impl Lag {
-    pub(crate) fn of(files: &mut dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Lag> {
+    pub(crate) fn of(files: &dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Lag> {
         let (looks, rpo) = (lag_of(files, node, nodes)?, files.site().rpo);
         let known = looks.iter().filter_map(|look| lag_in(look.answer, &look.evidence)).max();
         let refusal = looks.iter().find(|look| look.answer == LookAnswer::No);
@@ -33,7 +33,7 @@ impl Lag {
 }
 
 /// `None` if the playbook has no such check.
-pub fn lag_of(files: &mut dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Vec<LookTaken>> {
+pub fn lag_of(files: &dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Vec<LookTaken>> {
     let steps = files.playbook().standby()?.iter().flat_map(|stage| &stage.steps);
     let ids: Vec<String> = steps.filter(|step| step.lag).map(|step| step.id()).collect();
     ids.first()?;

@@ -14,6 +14,8 @@
 //! | [`roles`], [`refusals`] | source and target of a failover; what would refuse a plan |
 //! | [`clean_up`] | what `settle` does about each pending clean-up |
 //! | [`application`] | whether several systems are where they need each other; which of them a failover moves |
+//! | [`resume`], [`takeover`] | which recorded runs can be continued or undone; which replicas another control host accepts |
+//! | [`setup`], [`removal`] | the runs of `setup all` and of `uninstall` |
 //! | [`lag`] | how far a standby is behind |
 
 pub mod advice;
@@ -24,11 +26,15 @@ mod cost;
 pub mod diagnosis;
 pub mod lag;
 pub mod refusals;
+pub mod removal;
+pub mod resume;
 pub mod roles;
+pub mod setup;
 pub mod situation;
 pub mod state;
 pub mod statements;
 pub mod survey;
+pub mod takeover;
 
 pub use situation::Situation;
 
@@ -45,7 +51,7 @@ use hawiz_playbook::site::Site;
 pub trait Plans {
     fn playbook(&self) -> &Playbook;
     fn site(&self) -> &Site;
-    fn plan(&mut self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal>;
+    fn plan(&self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal>;
 }
 
 /// The nodes of a system, for questions that change nothing.

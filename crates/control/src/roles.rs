@@ -27,7 +27,7 @@ pub fn needs_nodes(files: &dyn Plans, roles: &FailoverRequest) -> bool {
 }
 
 pub struct Search<'a, 'n> {
-    pub files: &'a mut dyn Plans,
+    pub files: &'a dyn Plans,
     pub nodes: &'a mut Nodes<'n>,
     /// Takes the looks of a plan with its proofs. It may show for whom it waits.
     pub inspect: &'a dyn Fn(&Plan, &mut dyn NodeClient) -> Inspection,

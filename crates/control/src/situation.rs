@@ -72,7 +72,7 @@ impl WaysOn {
 
 /// The source of a system that has moved together with others. Only a failover of all leads back there.
 pub(crate) fn way_back<'p>(plan: &'p Plan, state: &RunState) -> Option<&'p str> {
-    plan.source().filter(|_| !plan.together.is_empty() && hawiz_engine::has_moved(plan, state))
+    plan.source().filter(|_| plan.is_joint() && hawiz_engine::has_moved(plan, state))
 }
 
 /// A run of this control host that can be resumed, or is in progress.

@@ -44,7 +44,7 @@ pub struct Survey<'a> {
 }
 
 impl Survey<'_> {
-    pub fn situation(mut self, files: &mut dyn Plans, nodes: &mut Nodes) -> Situation {
+    pub fn situation(mut self, files: &dyn Plans, nodes: &mut Nodes) -> Situation {
         let (plan, reachable) = (self.plan, reachable_nodes(self.plan, self.inspection));
         let greetings = reachable.iter().zip(nodes.client.greet_all(&reachable));
         let greetings: Vec<_> = greetings.filter_map(|(node, greeting)| Some((node, greeting.ok()?))).collect();
@@ -317,7 +317,7 @@ impl Survey<'_> {
 
     /// A check of `inactive` that is true on the active node may be one for what a crash leaves behind. So without standbys
     /// the changes of `activate` tell what is missing.
-    fn find_missing_parts(&self, situation: &mut Situation, files: &mut dyn Plans, nodes: &mut Nodes) {
+    fn find_missing_parts(&self, situation: &mut Situation, files: &dyn Plans, nodes: &mut Nodes) {
         let [name] = situation.holders()[..] else { return };
         let (name, work) = (name.to_string(), &situation.work);
         let lacking = self.checks_with(&self.plan.proof, &name, LookAnswer::Yes);

@@ -414,7 +414,7 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
 }
 
 /// An error with its exit code. Any other error ends the process with [`Exit::Internal`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Fatal {
     pub exit: Exit,
     pub message: String,

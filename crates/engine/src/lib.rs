@@ -76,7 +76,7 @@ pub(crate) use run::unit_names::resolved as unit_names;
 pub use undo::consent::activates_again as undo_activates;
 pub use undo::consent::point_of_no_return;
 pub use undo::consent::rollback_gate as undo_gate;
-pub use walk::application::{Lead, final_change, has_moved, roll_back_together, run_together};
+pub use walk::application::{Coordinator, final_change, has_moved, roll_back_together, run_together};
 
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Plan;

@@ -3,19 +3,18 @@
 mod firewall;
 mod needs;
 mod readiness;
-mod together;
-
-pub(super) use together::run as run_together;
 
 use crate::cli::{FailoverArgs, GlobalArgs, InputArgs, OutputArg, WaitArgs};
 use crate::console::{CommandResult, color_mode, print, print_bytes, verbosity, warn};
-use crate::load::{self, LoadedFiles, language};
+use crate::load::{self, LoadedSite, System};
 use crate::runner::check_results::{check_table, comparisons, warnings_of};
 use crate::runner::devices::Devices;
 use crate::runner::last_check::LastCheck;
+use crate::runner::plans::{Planning, SystemPlan};
 use crate::runner::readiness::{nodes, observations, read_only_fleet};
 use crate::runner::reading::Reading;
-use crate::runner::roles::load_plan;
+use crate::runner::roles::Contact;
+use crate::runner::series::print_heading;
 use crate::ui::labels::title;
 use crate::ui::layout::{count, wrap_indented};
 use crate::ui::plan::status::{PlanSummary, StepStatus, step_status};
@@ -26,7 +25,6 @@ use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{Plan, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_engine::inspect::Inspection;
-use hawiz_journal::journal;
 use readiness::Examination;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -35,16 +33,38 @@ use std::path::Path;
 const MAX_LATER: usize = 6;
 
 pub(super) fn run(
-    common: &GlobalArgs,
-    procedure: &str,
+    site: &LoadedSite,
+    procedure: &Procedure,
     roles: &FailoverArgs,
     inputs: &InputArgs,
     wait: WaitArgs,
     is_strict: bool,
 ) -> CommandResult {
-    let is_ready = examine(common, procedure, roles, inputs, wait, is_strict)?;
-    print_lines(common, [if is_ready { "ready" } else { "not ready" }.to_string()]);
-    Ok(if is_ready { Exit::Ok } else { Exit::NotReady })
+    let (common, mut unready) = (&site.common, Vec::new());
+    let (reading, state_dir) = (Reading::new(common, wait.timeout, true)?, common.state_dir()?);
+    let planning = Planning::new(site, Contact::read_only(common, Some(reading)));
+    let run = planning.plan(procedure, roles, inputs).inspect_err(|error| {
+        // A node on the command line may select only some systems of an application.
+        let is_for_all =
+            !site.is_application() || [&roles.from, &roles.to, &inputs.on].iter().all(|node| node.is_none());
+        if *procedure == Procedure::Failover && error.exit == Exit::NotReady && is_for_all {
+            site.systems.iter().for_each(|system| note_no_roles(system, &state_dir));
+        }
+    })?;
+    for plan in run.systems {
+        let system = site.system(plan.loaded.plan.part_name());
+        print_heading(system);
+        if !examine(common, plan, reading, is_strict)? {
+            unready.push(system.name());
+        }
+    }
+    let (verdict, exit) = match unready.is_empty() {
+        true => ("ready".into(), Exit::Ok),
+        false if site.is_application() => (format!("not ready: {}", unready.join(", ")), Exit::NotReady),
+        false => ("not ready".into(), Exit::NotReady),
+    };
+    print_lines(common, run.notes.into_iter().chain([verdict]));
+    Ok(exit)
 }
 
 fn print_lines(common: &GlobalArgs, texts: impl IntoIterator<Item = String>) {
@@ -56,32 +76,19 @@ fn print_lines(common: &GlobalArgs, texts: impl IntoIterator<Item = String>) {
 }
 
 /// Prints the results and what is wrong. Returns whether the procedure could run.
-fn examine(
-    common: &GlobalArgs,
-    procedure: &str,
-    roles: &FailoverArgs,
-    inputs: &InputArgs,
-    wait: WaitArgs,
-    is_strict: bool,
-) -> Result<bool, Fatal> {
-    let reading = Reading::new(common, wait.timeout, true)?;
-    let state_dir = journal::state_dir(common.state_dir.as_deref())?;
-    let state_dir = std::path::absolute(&state_dir).unwrap_or(state_dir);
-    let mut files = load::files(common, inputs)?;
-    let is_failover = Procedure::from(procedure) == Procedure::Failover;
-    let (mut loaded, fleet) = load_plan(common, &mut files, procedure, roles, inputs, Some(reading))
-        .inspect_err(|error| note_no_roles(&mut files, &state_dir, is_failover && error.exit == Exit::NotReady))?;
+fn examine(common: &GlobalArgs, system: SystemPlan, reading: Reading, is_strict: bool) -> Result<bool, Fatal> {
+    let (SystemPlan { files, mut loaded, fleet }, state_dir) = (system, common.state_dir()?);
+    let is_failover = loaded.plan.procedure == Procedure::Failover;
     if loaded.plan.lost_node().is_some() {
         leave_out_address_checks(&mut loaded.plan);
     }
     let plan = &loaded.plan;
-    let translated = language::translate_for_display(common, plan)?;
-    let devices = Devices::read(common, &plan.inputs)?;
+    let devices = Devices::of(&files, &plan.inputs);
     let mut fleet = match fleet {
         Some(fleet) => fleet,
         None => read_only_fleet(common, &loaded)?.answers_within(reading.limit),
     };
-    std::env::set_current_dir("/").ok();
+    load::leave_current_folder();
     let mut inspection = reading.inspect(plan, &mut fleet, plan.activates, BTreeMap::new());
     inspection.warned.extend(hawiz_core::records::active_node::possible_loss(plan, &inspection.proof));
     let style = Style::stdout(color_mode(common), verbosity(common));
@@ -97,7 +104,7 @@ fn examine(
     let mut warnings = inspection.warned.clone();
     warnings.extend(devices.warnings(&state_dir, others, &mut fleet));
     if is_failover {
-        let mut examination = Examination { files: &mut files, plan, inspection: &inspection, fleet: &mut fleet };
+        let mut examination = Examination { files: &files, plan, inspection: &inspection, fleet: &mut fleet };
         warnings.extend(examination.warnings());
         problems.extend(examination.lag());
         if let Some(planned) = examination.as_planned() {
@@ -119,7 +126,7 @@ fn examine(
     if common.output == Some(OutputArg::Json) {
         print_bytes(&render(plan, Some(&observations), PlanFormat::Json, &style));
     } else {
-        let shown = translated.as_ref().unwrap_or(plan);
+        let shown = &*loaded.shown();
         // The checks of a procedure without changes are all that it has.
         match style.verbose > 0 || !plan.steps().any(Step::is_change) {
             true => print(&check_table(shown, &inspection, &style)),
@@ -142,8 +149,8 @@ fn leave_out_address_checks(plan: &mut Plan) {
 }
 
 /// Stores that no failover is possible, if the nodes have shown no source or no target.
-fn note_no_roles(files: &mut LoadedFiles, state_dir: &Path, is_refused: bool) {
-    if let Some(Ok(plan)) = is_refused.then(|| files.make_plan(Procedure::Failover, None, None)) {
+fn note_no_roles(system: &System, state_dir: &Path) {
+    if let Ok(plan) = system.files().and_then(|files| files.make_plan(Procedure::Failover, None, None)) {
         // The operator needs the refusal more than an error about this file.
         let _ = LastCheck::store(state_dir, &plan, false);
     }

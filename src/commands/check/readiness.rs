@@ -22,7 +22,7 @@ use hawiz_playbook::planner::FailoverRequest;
 const MAX_MISSING: usize = 3;
 
 pub(super) struct Examination<'a> {
-    pub files: &'a mut LoadedFiles,
+    pub files: &'a LoadedFiles,
     /// Of the failover.
     pub plan: &'a Plan,
     pub inspection: &'a Inspection,

@@ -4,17 +4,17 @@
 
 mod live;
 
-use crate::cli::{AnswerArgs, DrillArgs, FailoverArgs, GlobalArgs, RunArgs};
+use crate::cli::{AnswerArgs, DrillArgs, FailoverArgs, RunArgs};
 use crate::console::CommandResult;
-use crate::load::application::Application;
-use crate::load::{self, LoadedFiles, LoadedPlan};
+use crate::load::{LoadedFiles, LoadedPlan, LoadedSite};
+use crate::runner::answer_flags::{self, parse_overrides};
 use crate::runner::check_results::warnings_of;
-use crate::runner::last_proof::{self, Means};
+use crate::runner::last_proof::{self, TestKind};
 use crate::runner::login_prompts::LoginPrompter;
-use crate::runner::roles::{self, Contact};
-use crate::runner::together::{self, Share};
-use crate::runner::{check_node_and_step_names, parse_overrides, readiness, start};
-use hawiz_core::plan::{LookPurpose, OF_SITE, Plan, Reach};
+use crate::runner::plans::{Planning, RunPlan, SystemPlan};
+use crate::runner::readiness;
+use crate::runner::roles::Contact;
+use hawiz_core::plan::{LookPurpose, OF_SITE, Plan, Procedure, Reach};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_engine::inspect::{InspectOptions, inspect_with, service_answer};
@@ -23,59 +23,49 @@ use hawiz_nodes::session::{DEFAULT_STATE_DIR, Fleet, random_hex};
 use hawiz_playbook::planner::drill::{DrillRequest, join};
 use std::net::{ToSocketAddrs, UdpSocket};
 
-pub(super) fn run(common: &GlobalArgs, drill: DrillArgs) -> CommandResult {
-    let (common, (roles, args)) = (&load::with_absolute_paths(common), arguments(&drill));
-    let mut files = load::files(common, &args.set)?;
-    if drill.live {
-        return live::run(common, &mut files, &roles, &args);
-    }
-    require_table(&files)?;
-    // The answers are those of the drill, not of the failover.
-    let answers = std::mem::take(&mut files.answers);
-    let contact = Contact::for_run(common, &args)?.leaving_drills();
-    let (failover, fleet) = roles::make_plan(common, &mut files, &roles, &args.set, &contact, &[])?;
-    files.answers = answers;
-    let mut fleet = fleet.map_or_else(|| readiness::read_only_fleet(common, &failover), Ok)?;
-    let request = request(&files, &failover, &mut fleet, &args.answer.overrides, &drill)?;
-    let (loaded, args) = (files.load_drill(request)?, without_overrides(args));
-    if args.dryrun {
-        return start::start(common, loaded, &args, Some(fleet));
-    }
-    run_and_record(common, &mut files, loaded, &args, Means::Drill).map(|ended| ended.result.exit)
-}
-
-/// The same for an application.
-pub(super) fn run_together(application: &Application, drill: &DrillArgs) -> CommandResult {
+pub(super) fn run(site: &mut LoadedSite, drill: &DrillArgs) -> CommandResult {
     let (roles, mut args) = arguments(drill);
-    args.set = application.inputs(&args.set)?;
     if drill.live {
-        return live::run_together(application, &roles, &args);
+        return live::run(site, &roles, &args);
     }
-    let mut moves = together::plan_failover(application, &roles, &RunArgs { dryrun: true, ..args.clone() })?;
-    let plans = Vec::from_iter(moves.shares.iter().map(|share| &share.loaded.plan));
-    if plans.len() < application.systems.len() || plans.iter().any(|plan| plan.describe() != plans[0].describe()) {
+    for files in site.files_mut() {
+        require_table(files)?;
+        files.ignores_digests = true;
+    }
+    let common = &site.common;
+    let contact = Contact::for_run(common, &args)?.leaving_drills();
+    let mut failover = Planning::new(site, contact).plan(&Procedure::Failover, &roles, &args.set)?;
+    let plans = failover.plans();
+    if plans.len() < site.systems.len() || plans.iter().any(|other| other.plan.describe() != plans[0].plan.describe()) {
         let text = "a sandbox is on one node, and that node is not a standby of each system";
         let live = SuggestedCommand::Other("drill --live".into());
         return Err(
             Fatal::new(Exit::Usage, text).hint(Hint::command("name one with --only NAME, or fail over and back", live))
         );
     }
-    let (answers, token, mut drills) = (together::answers_of(&plans, &args.answer)?, random_hex(4), Vec::new());
-    for (Share { common, files, loaded }, answer) in moves.shares.iter_mut().zip(answers) {
-        require_table(files)?;
-        let request =
-            request(files, loaded, &mut readiness::read_only_fleet(common, loaded)?, &answer.overrides, drill)?;
-        drills.push(files.load_drill(DrillRequest { token: token.clone(), is_open: !drills.is_empty(), ..request })?);
+    let (answers, token, mut drills) = (answer_flags::for_each(&plans, &args.answer)?, random_hex(4), Vec::new());
+    for (SystemPlan { files, loaded, fleet }, answer) in failover.systems.iter_mut().zip(answers) {
+        let mut fleet = fleet.take().map_or_else(|| readiness::read_only_fleet(common, loaded), Ok)?;
+        let request = request(files, loaded, &mut fleet, &answer.overrides, drill)?;
+        let loaded = files.load_drill(DrillRequest { token: token.clone(), is_open: !drills.is_empty(), ..request })?;
+        drills.push(SystemPlan { files: files.clone(), loaded, fleet: Some(fleet) });
     }
-    let (plan, args) = (join(drills.iter().map(|loaded| loaded.plan.clone()).collect()), without_overrides(args));
-    let (common, loaded) =
-        (&moves.shares[drills.len() - 1].common, LoadedPlan { plan, ..drills.swap_remove(drills.len() - 1) });
+    // The systems share one sandbox, so their drills are one plan.
+    let mut last = drills.pop().expect("a site has a system");
+    if !drills.is_empty() {
+        last.loaded.plan =
+            join(drills.into_iter().map(|system| system.loaded.plan).chain([last.loaded.plan]).collect());
+    }
+    // They name checks of the failover.
+    args.answer.overrides.clear();
     if args.dryrun {
-        return start::start(common, loaded, &args, None);
+        return RunPlan::from(last).dry_run(common, &args);
     }
-    let mut ended = start::run(common, loaded, &args)?;
-    moves.shares.iter().for_each(|share| last_proof::record(&share.files, &mut ended, Means::Drill));
-    Ok(ended.result.exit)
+    let ended = RunPlan::from(last).start(common, &args, TestKind::Drill)?;
+    for mut run in ended.systems.into_iter().flatten() {
+        failover.systems.iter().for_each(|system| last_proof::record(&system.files, &mut run, TestKind::Drill));
+    }
+    Ok(ended.exit)
 }
 
 fn arguments(drill: &DrillArgs) -> (FailoverArgs, RunArgs) {
@@ -91,12 +81,6 @@ fn arguments(drill: &DrillArgs) -> (FailoverArgs, RunArgs) {
             ..RunArgs::default()
         },
     )
-}
-
-/// They name checks of the failover.
-fn without_overrides(mut args: RunArgs) -> RunArgs {
-    args.answer.overrides.clear();
-    args
 }
 
 fn require_table(files: &LoadedFiles) -> Result<(), Fatal> {
@@ -134,18 +118,6 @@ fn request<'r>(
     })
 }
 
-fn run_and_record(
-    common: &GlobalArgs,
-    files: &mut LoadedFiles,
-    loaded: LoadedPlan,
-    args: &RunArgs,
-    means: Means,
-) -> Result<start::EndedRun, Fatal> {
-    let mut ended = start::run(common, loaded, args)?;
-    last_proof::record(files, &mut ended, means);
-    Ok(ended)
-}
-
 /// Why this failover would be refused now, and what it would warn of. Fails while another run holds a lock.
 fn objections(
     failover: &LoadedPlan,
@@ -153,7 +125,6 @@ fn objections(
     overrides: &[String],
 ) -> Result<(Vec<String>, Vec<String>), Fatal> {
     let (plan, overrides) = (&failover.plan, &parse_overrides(overrides)?);
-    check_node_and_step_names(plan, &[], overrides)?;
     let options =
         InspectOptions { proofs: plan.activates, masker: environment_masker(), overrides, ..Default::default() };
     let inspection = inspect_with(plan, fleet, options);

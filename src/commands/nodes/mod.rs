@@ -8,9 +8,9 @@
 
 mod names;
 
-use crate::cli::{GlobalArgs, OutputArg, WaitArgs};
+use crate::cli::{OutputArg, WaitArgs};
 use crate::console::{CommandResult, color_mode, is_interactive, print, verbosity};
-use crate::load;
+use crate::load::{self, LoadedSite};
 use crate::prompt::terminal::Terminal;
 use crate::prompt::{Answer, Prompter, Question};
 use crate::runner::devices::{Devices, Power};
@@ -25,13 +25,11 @@ use chrono::{DateTime, NaiveDateTime, Utc};
 use hawiz_core::escape;
 use hawiz_core::node_client::{Greeting, LookCall, PreparedCommand, StateDirProblem, Unreachable};
 use hawiz_core::plan::{Connection, Node, SecretSpec};
-use hawiz_core::problem::{Exit, Problems};
+use hawiz_core::problem::Exit;
 use hawiz_core::shell::quote;
-use hawiz_journal::journal;
 use hawiz_nodes::session::{DEFAULT_STATE_DIR, Fleet, TimedReply};
 use hawiz_nodes::transport::SshInfo;
 use hawiz_nodes::transport::{LoginPrompt, LoginReply, room};
-use hawiz_playbook::site::Site;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
@@ -43,19 +41,20 @@ const CLOCK: &str = "date -u '+%Y-%m-%dT%H:%M:%S.%N'";
 const LATENCY_SAMPLES: usize = 4;
 const DEADLINE: Duration = Duration::from_secs(20);
 
-pub(super) fn run(common: &GlobalArgs, wait: WaitArgs) -> CommandResult {
+pub(super) fn run(loaded: &LoadedSite, wait: WaitArgs) -> CommandResult {
+    let common = &loaded.common;
     let reading = Reading::new(common, wait.timeout, true)?;
-    let site = load::site_nodes(common)?;
-    let fences = FenceReports::read(common, &site.path, &site.folder);
-    let host_names = names::used_by_playbook(common);
-    let state_dir = journal::state_dir(common.state_dir.as_deref());
+    let site = loaded.whole.nodes()?;
+    let fences = FenceReports::read(loaded);
+    let host_names = names::used_by_playbook(&loaded.whole);
+    let state_dir = common.state_dir();
     let stderr = Style::stderr(color_mode(common), verbosity(common));
     let mut prompter = if is_interactive() {
         login_prompts::terminal_prompter(stderr.colours)?
     } else {
         login_prompts::answers_from_environment()
     };
-    std::env::set_current_dir("/").ok();
+    load::leave_current_folder();
     // The limit of open files sets how many connections can be open at the same time.
     let groups = site.nodes.chunks(room::make(site.nodes.len()));
     let mut reports: Vec<NodeReport> =
@@ -115,12 +114,10 @@ struct FenceReports {
 impl FenceReports {
     /// The options of a device may contain inputs of the playbook. If the playbook cannot be read, no device
     /// is queried.
-    fn read(common: &GlobalArgs, path: &str, folder: &Path) -> FenceReports {
-        let text = load::read_trusted(Path::new(path), "site file").unwrap_or_default();
-        let site = Site::parse(path, &text, folder, &mut Problems::default()).map(|(site, _)| site);
+    fn read(site: &LoadedSite) -> FenceReports {
         let mut advice = Vec::new();
-        let fences = site.iter().flat_map(|s| &s.nodes).flat_map(|(name, n)| n.fence.iter().map(move |f| (name, f)));
-        let (devices, unread) = match fences.clone().next().map(|_| Devices::read(common, &[])) {
+        let fences = site.whole.site.nodes.iter().flat_map(|(name, n)| n.fence.iter().map(move |f| (name, f)));
+        let (devices, unread) = match fences.clone().next().map(|_| Devices::of_site(site)) {
             Some(Ok(devices)) => (devices, None),
             Some(Err(e)) => (Devices::default(), Some(e.to_string().lines().next().unwrap_or_default().to_string())),
             None => (Devices::default(), None),

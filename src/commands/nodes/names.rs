@@ -2,11 +2,9 @@
 //!
 //! Invariant: the result is a note. Only the playbook knows whether that node uses the name.
 
-use crate::cli::GlobalArgs;
-use crate::load;
+use crate::load::System;
 use crate::ui::nodes::NodeReport;
 use hawiz_core::node_client::{LookCall, NodeClient, PreparedCommand};
-use hawiz_core::problem::Problems;
 use hawiz_core::shell::quote_text;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -16,13 +14,11 @@ const MOST: usize = 8;
 const DEADLINE: Duration = Duration::from_secs(5);
 
 /// The nodes whose address the playbook gets as a host name, each with that name.
-pub(super) fn used_by_playbook(common: &GlobalArgs) -> Vec<(String, String)> {
-    let Ok((Some(site), _)) = load::site(common, &mut Problems::default(), &mut Vec::new()) else { return Vec::new() };
-    let nodes = site.nodes.iter().filter(|(_, node)| node.vars.iter().all(|(var, _)| var.value != "address"));
+pub(super) fn used_by_playbook(system: &System) -> Vec<(String, String)> {
+    let nodes = system.site.nodes.iter().filter(|(_, node)| node.vars.iter().all(|(var, _)| var.value != "address"));
     let addresses = nodes.filter_map(|(name, node)| Some((name.value.clone(), node.address.as_ref()?.value.clone())));
     let names: Vec<_> = addresses.filter(|(_, address)| address.parse::<IpAddr>().is_err()).take(MOST).collect();
-    let is_used =
-        !names.is_empty() && load::playbook_in_use(common).is_some_and(|playbook| playbook.uses_node_addresses());
+    let is_used = !names.is_empty() && system.playbook().is_some_and(|playbook| playbook.uses_node_addresses());
     if is_used { names } else { Vec::new() }
 }
 

@@ -88,7 +88,7 @@ fn summary(old: &str, new: &str) -> String {
 
 /// The plans of earlier runs, those of this system first. Runs that cannot be read are left out: they only add details.
 fn recorded_plans(common: &GlobalArgs, plan: &Plan) -> Vec<(String, Plan)> {
-    let Ok(state) = journal::state_dir(common.state_dir.as_deref()) else { return Vec::new() };
+    let Ok(state) = common.state_dir() else { return Vec::new() };
     let mut runs = journal::runs(&state).unwrap_or_default();
     // The nodes may be what has changed, so the runs of other systems count too.
     let system = System::of(plan);

@@ -7,9 +7,10 @@ mod changes;
 
 use crate::cli::{FailoverArgs, GlobalArgs, InputArgs};
 use crate::console::{CommandResult, color_mode, print, verbosity};
-use crate::load;
+use crate::load::{self, LoadedFiles, LoadedSite};
 use crate::prompt::answers::{digests, is_for_another_plan, missing_answers, recorded_digest};
 use crate::runner::roles::{requested_roles, way_back};
+use crate::runner::series::each_system;
 use crate::ui::Style;
 use crate::ui::layout::count;
 use hawiz_core::digest;
@@ -21,33 +22,56 @@ use hawiz_playbook::site::AnswersFile;
 use std::collections::BTreeSet;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
+use std::ops::Range;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// `off`: the attested nodes that the plan leaves out.
+/// The answers file as it was found, and the digests that the systems have replaced in it so far.
+pub(super) struct AnswersText {
+    path: PathBuf,
+    text: Vec<u8>,
+    replaced: Vec<(Range<usize>, String)>,
+}
+
+impl AnswersText {
+    pub fn read(inputs: &InputArgs) -> Result<AnswersText, Fatal> {
+        let path = inputs.answers.clone().expect("`--renew` requires `--answers`");
+        if fs::metadata(&path).is_ok_and(|found| !found.is_file()) {
+            return Err(refusal(&path, "this is no regular file").hint("give the path of the answers file itself"));
+        }
+        Ok(AnswersText { text: load::read_trusted(&path, "answers file")?, path, replaced: Vec::new() })
+    }
+}
+
+fn refusal(path: &Path, why: &str) -> Fatal {
+    Fatal::new(Exit::Usage, format!("{}: {why}; nothing was written", path.display()))
+}
+
+/// `off`: the attested nodes that the plans leave out.
 pub(super) fn run(
-    common: &GlobalArgs,
-    procedure: &str,
+    site: &LoadedSite,
+    mut file: AnswersText,
+    procedure: &Procedure,
     roles: &FailoverArgs,
     inputs: &InputArgs,
-    off: Vec<String>,
+    off: &[String],
 ) -> CommandResult {
-    let path = inputs.answers.as_deref().expect("`--renew` requires `--answers`");
-    let refuse = |why: &str| Fatal::new(Exit::Usage, format!("{}: {why}; nothing was written", path.display()));
-    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
-        return Err(refuse("this is no regular file").hint("give the path of the answers file itself"));
-    }
-    let mut files = load::files(common, inputs)?;
-    files.off = off;
-    let plan = match Procedure::from(procedure) {
-        Procedure::Failover => files.make_plan(Procedure::Failover, None, Some(requested_roles(roles, inputs)?))?,
-        procedure => {
-            let target = load::target(&files, &procedure, inputs)?;
-            files.make_plan(procedure, target, None)?
-        }
-    };
-    let way_back = way_back(&mut files, &plan);
-    let mut answers = files.answers;
+    let on = inputs.on.as_deref();
+    each_system(&site.with_procedure(procedure, on.or(roles.from.as_deref()))?, false, |system| {
+        let mut files = system.files()?;
+        files.off = system.own_nodes(off);
+        let plan = match procedure {
+            Procedure::Failover => files.make_plan(Procedure::Failover, None, Some(requested_roles(roles, inputs)?))?,
+            _ => files.make_plan(procedure.clone(), files.target(procedure, on)?, None)?,
+        };
+        renew(&site.common, &mut file, &files, plan)
+    })
+}
+
+fn renew(common: &GlobalArgs, file: &mut AnswersText, files: &LoadedFiles, plan: Plan) -> CommandResult {
+    let AnswersText { path, text, replaced } = file;
+    let refuse = |why: &str| refusal(path, why);
+    let (way_back, mut answers) = (way_back(files, &plan), files.values.answers.clone());
     if is_for_another_plan(&plan, &answers) {
         let why = format!("it has no gate of `{}`", plan.procedure);
         return Err(refuse(&why).hint("name the procedure for which the file was written"));
@@ -60,19 +84,21 @@ pub(super) fn run(
         gates().filter_map(|stage| Some((recorded_digest(&answers, &stage.id)?, new_digest(Some(&stage.id)))));
     let all: Vec<_> = of_gates.chain(answers.plan.iter().map(|old| (old, new_digest(None)))).collect();
     let new: Vec<_> =
-        all.iter().filter(|(old, new)| old.value != *new).map(|(old, new)| (old.span.clone(), new.as_str())).collect();
+        all.iter().filter(|(old, new)| old.value != *new).map(|(old, new)| (old.span.clone(), new.clone())).collect();
     let name = escape_line(&path.display().to_string()).into_owned();
     if new.is_empty() {
         print(&format!("{name}: no digest to renew\n"));
     } else {
-        let text = load::read_trusted(path, "answers file")?;
-        if !plan.sources.iter().any(|source| source.what == "answers" && source.digest == digest::bytes(&text)) {
+        if !plan.sources.iter().any(|source| source.what == "answers" && source.digest == digest::bytes(text)) {
             return Err(refuse("it was changed just now").hint("run the command again"));
         }
-        let renewed = replace_values(&text, &new)
+        replaced.retain(|(place, _)| new.iter().all(|(other, _)| other != place));
+        replaced.extend(new.clone());
+        let values = Vec::from_iter(replaced.iter().map(|(place, digest)| (place.clone(), digest.as_str())));
+        let renewed = replace_values(text, &values)
             .ok_or_else(|| refuse("its digests cannot be replaced").hint("save it as UTF-8, with straight quotes"))?;
         let style = Style::stdout(color_mode(common), verbosity(common));
-        print(&changes::describe(common, &plan, &answers, &style));
+        print(&changes::describe(common, &plan, &files.with_current_digests(answers.clone(), &plan), &style));
         replace_file(path, &renewed).map_err(|e| {
             refuse(&format!("cannot replace it: {e}")).hint("renew it as a user who may write the file and its folder")
         })?;

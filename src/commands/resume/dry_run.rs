@@ -5,6 +5,7 @@
 
 use crate::cli::{AnswerArgs, GlobalArgs};
 use crate::console::CommandResult;
+use crate::load::LoadedPlan;
 use crate::runner::dry_run::DryRun;
 use crate::runner::unattended;
 use hawiz_core::plan::{Change, Gate, Location, Look, LookAnswer, Manual, Plan, Stage, Step, StepKind, Undo};
@@ -12,22 +13,20 @@ use hawiz_core::records::event::Outcome;
 use hawiz_core::records::run_state::{RunState, StepState};
 use hawiz_core::shell::{BEFORE_VAR, RuntimeVar, ShellCommand, Value, Word};
 use hawiz_engine as engine;
-use std::path::Path;
 
 /// A recorded run that is to be continued or undone.
 pub(super) struct ResumeDryRun<'a> {
-    pub plan: &'a Plan,
+    pub loaded: &'a LoadedPlan,
     pub state: &'a RunState,
     /// The run's id.
     pub run: &'a str,
-    pub site_folder: &'a Path,
     pub answer: &'a AnswerArgs,
 }
 
 impl ResumeDryRun<'_> {
     /// Shows what a resume would do.
     pub fn resume(&self, common: &GlobalArgs) -> CommandResult {
-        let ResumeDryRun { plan, state, answer, .. } = *self;
+        let ResumeDryRun { loaded: LoadedPlan { plan, .. }, state, answer, .. } = *self;
         let mut remaining = unattended::remaining_plan(plan, state);
         let settled = engine::settled_steps(plan, state);
         for (stage, whole) in remaining.stages.iter_mut().zip(&plan.stages) {
@@ -51,12 +50,12 @@ impl ResumeDryRun<'_> {
             remaining.stages.splice(0..0, proof_stage(plan, &answer.attest));
             (remaining.exclusive, remaining.activates) = (false, false);
         }
-        self.dry_run(&remaining).run(common, false, None)
+        self.dry_run(common, remaining)
     }
 
     /// Shows what a rollback would do.
     pub fn roll_back(&self, common: &GlobalArgs) -> CommandResult {
-        let ResumeDryRun { plan, state, answer, .. } = *self;
+        let ResumeDryRun { loaded: LoadedPlan { plan, .. }, state, answer, .. } = *self;
         let (mut undos, mut without_undo) = (Vec::new(), Vec::new());
         for step in state.steps_to_undo().iter().filter_map(|id| plan.steps().find(|s| s.instance == **id)) {
             let Some(step_state) = state.steps.get(&step.instance) else { continue };
@@ -93,12 +92,12 @@ impl ResumeDryRun<'_> {
             facts: Vec::new(),
             ..plan.clone()
         };
-        self.dry_run(&undo_plan).run(common, false, None)
+        self.dry_run(common, undo_plan)
     }
 
-    fn dry_run<'b>(&'b self, plan: &'b Plan) -> DryRun<'b> {
-        let values = self.state.values.clone();
-        DryRun { plan, site_folder: self.site_folder, answer: self.answer, values, run: Some(self.run), fleet: None }
+    fn dry_run(&self, common: &GlobalArgs, plan: Plan) -> CommandResult {
+        let (loaded, values) = (&LoadedPlan { plan, ..self.loaded.clone() }, self.state.values.clone());
+        DryRun { loaded, answer: self.answer, values, run: Some(self.run), fleet: None }.run(common, false, None)
     }
 }
 

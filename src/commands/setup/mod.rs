@@ -4,72 +4,22 @@
 
 mod site;
 
-use crate::cli::{FailoverArgs, GlobalArgs, InputArgs, OutputArg, RunArgs};
+use crate::cli::{FailoverArgs, GlobalArgs, OutputArg, RunArgs};
 use crate::console::{CommandResult, is_interactive};
-use crate::load;
-use crate::load::LoadedFiles;
-use crate::load::application::{Application, System};
-use crate::runner::series::{Runs, each_system};
-use crate::runner::start::run_procedure;
+use crate::load::{LoadedSite, System};
+use crate::runner::series::{each_node, each_system, run_on};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
+use hawiz_playbook::playbook::Playbook;
 
 /// `check` is `hawiz check failover`, with which `setup all` ends.
 pub(super) fn run(
-    common: &GlobalArgs,
+    site: &LoadedSite,
     named: &[String],
     finish: bool,
     args: &RunArgs,
-    check: impl Fn(&FailoverArgs, &InputArgs) -> CommandResult,
+    check: impl Fn(&LoadedSite, &FailoverArgs) -> CommandResult,
 ) -> CommandResult {
-    let named = names(named, finish, args)?;
-    if named.len() < 2 && named != ["all"] {
-        let set = InputArgs { on: named.first().map(|node| node.to_string()), ..args.set.clone() };
-        return run_procedure(common, "setup", &RunArgs { set, ..args.clone() });
-    }
-    let mut files = load::files(common, &args.set)?;
-    let (nodes, runs) = (nodes(&mut files, &named)?, Runs::new(common)?);
-    if leads_to_failover(common, &named, finish, args) && files.playbook.is_exclusive() {
-        return site::set_up(vec![(runs, files.playbook, nodes)], args, check);
-    }
-    let exit = runs.each("setup", &nodes, |_| args.clone())?;
-    let is_read = !args.dryrun && common.output != Some(OutputArg::Json);
-    if exit == Exit::Ok && is_read && named.contains(&"all") && files.playbook.is_exclusive() {
-        site::say_what_is_left(&runs, args);
-    }
-    Ok(exit)
-}
-
-/// The same for an application.
-pub(super) fn run_together(
-    application: &Application,
-    named: &[String],
-    finish: bool,
-    args: &RunArgs,
-    check: impl Fn(&FailoverArgs, &InputArgs) -> CommandResult,
-) -> CommandResult {
-    let (named, mut systems) = (names(named, finish, args)?, application.with_procedure("setup", None)?);
-    let args = &RunArgs { set: InputArgs { on: None, ..application.inputs(&args.set)? }, ..args.clone() };
-    if leads_to_failover(&application.common, &named, finish, args) {
-        let mut all = Vec::new();
-        for common in systems.iter().map(|system| system.turn()) {
-            let mut files = load::files(common, &args.set)?;
-            let nodes = nodes(&mut files, &named)?;
-            all.push((Runs::new(common)?, files.playbook, nodes));
-        }
-        return site::set_up(all, args, check);
-    }
-    named.iter().filter(|name| **name != "all").try_for_each(|node| application.on(Some(node)).map(drop))?;
-    let own = |system: &System| {
-        Vec::from_iter(
-            named.iter().filter(|name| **name == "all" || system.has_node(name)).map(|name| name.to_string()),
-        )
-    };
-    systems.retain(|system| named.is_empty() || !own(system).is_empty());
-    each_system(&systems, args.dryrun, |common, system| run(common, &own(system), false, args, &check))
-}
-
-fn names<'a>(named: &'a [String], finish: bool, args: &'a RunArgs) -> Result<Vec<&'a str>, Fatal> {
     let named: Vec<&str> = named.iter().chain(&args.set.on).flat_map(|names| names.split(',')).collect();
     if finish && (named != ["all"] || args.set.answers.is_some()) {
         let text = "`--finish` is for the whole site, and takes no answers file";
@@ -77,18 +27,41 @@ fn names<'a>(named: &'a [String], finish: bool, args: &'a RunArgs) -> Result<Vec
             Fatal::new(Exit::Usage, text).hint("write `setup all --finish`, with --yes if there is no terminal")
         );
     }
-    Ok(named)
+    let (common, mut systems) = (&site.common, site.with_procedure(&Procedure::Setup, None)?);
+    let is_exclusive = systems.iter().filter_map(|system| system.playbook()).all(Playbook::is_exclusive);
+    if is_exclusive && leads_to_failover(common, &named, finish, args) {
+        let nodes = systems.iter().map(|system| nodes(system, &named)).collect::<Result<_, _>>()?;
+        return site::set_up(&systems, nodes, args, |roles| check(site, roles));
+    }
+    for node in named.iter().filter(|name| **name != "all") {
+        site.on(Some(node))?;
+    }
+    let is_for_all = named.contains(&"all");
+    systems.retain(|system| named.is_empty() || is_for_all || named.iter().any(|node| system.concerns(node)));
+    each_system(&systems, args.dryrun, |system| {
+        if named.len() < 2 && !is_for_all {
+            return run_on(system, &Procedure::Setup, named.first().copied(), args);
+        }
+        let exit = each_node(system, &Procedure::Setup, &nodes(system, &named)?, |_| args)?;
+        if exit == Exit::Ok && is_for_all && is_exclusive && !args.dryrun && common.output != Some(OutputArg::Json) {
+            site::say_what_is_left(system);
+        }
+        Ok(exit)
+    })
 }
 
-fn nodes(files: &mut LoadedFiles, named: &[&str]) -> Result<Vec<String>, Fatal> {
+fn nodes(system: &System, named: &[&str]) -> Result<Vec<String>, Fatal> {
+    let files = system.files()?;
     let first_group = files.playbook.groups.first().map(|group| group.as_str());
     let members =
         files.site.nodes.iter().filter(|(_, node)| node.group.as_ref().is_none_or(|g| Some(g.as_str()) == first_group));
     let all: Vec<String> = members.map(|(name, _)| name.value.clone()).collect();
     let mut nodes: Vec<String> = Vec::new();
     for node in named.iter().flat_map(|name| if *name == "all" { all.clone() } else { vec![name.to_string()] }) {
-        files.make_plan(Procedure::Setup, Some(node.clone()), None)?;
-        nodes.extend((!nodes.contains(&node)).then_some(node));
+        if system.concerns(&node) && !nodes.contains(&node) {
+            files.make_plan(Procedure::Setup, Some(node.clone()), None)?;
+            nodes.push(node);
+        }
     }
     Ok(nodes)
 }

@@ -1,19 +1,19 @@
 //! The fields that only the JSON of `status` has.
 
-use super::SiteStatus;
+use super::SystemStatus;
 use crate::runner::last_check::LastCheck;
-use hawiz_core::escape;
+use crate::ui::Style;
+use crate::ui::plan::{PlanFormat, render};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::system_record::Debt;
-use serde_json::json;
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-impl SiteStatus<'_> {
+impl SystemStatus {
     /// Adds to the JSON of every plan what only a status has.
-    pub(super) fn add_fields(&self, document: &[u8]) -> Vec<u8> {
-        let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_slice(document) else {
-            return document.to_vec();
-        };
+    pub(super) fn document(&self, site: Option<&str>, style: &Style) -> Value {
+        let of_plan = render(&self.loaded.plan, self.observations.as_ref(), PlanFormat::Json, style);
+        let mut fields: Map<String, Value> = serde_json::from_slice(&of_plan).expect("it was written as an object");
         let situation = &self.situation;
         let locks: BTreeMap<_, _> = situation.work.locks.iter().map(|lock| (&lock.node, &lock.holder)).collect();
         let evidence: BTreeMap<&String, &PeerStatus> = self.inspection.proof.iter().map(|(n, s)| (n, s)).collect();
@@ -32,7 +32,7 @@ impl SiteStatus<'_> {
         fields.insert("remarks".into(), json!(situation.remarks));
         // A check of the other direction says nothing about the next failover.
         let is_current = |check: &&LastCheck| {
-            check.from.is_none() || !self.plan.exclusive || check.from.as_deref() == situation.active_node()
+            check.from.is_none() || !self.loaded.plan.exclusive || check.from.as_deref() == situation.active_node()
         };
         let last_check = self.last_check.as_ref().filter(is_current);
         fields.insert("failover_possible".into(), json!(last_check.map(|check| check.is_ready)));
@@ -45,11 +45,12 @@ impl SiteStatus<'_> {
         fields.insert("down_since".into(), json!(situation.down_since()));
         let pending: Vec<String> = situation.work.debts.iter().map(Debt::describe).collect();
         fields.insert("pending".into(), json!(pending));
-        let next = self.next_commands().into_iter();
-        let next = next.map(|(purpose, command)| json!({ "purpose": purpose, "command": command }));
-        fields.insert("next".into(), next.collect());
+        fields.insert("next".into(), next_steps(&super::commands(situation.advice(), site)));
         fields.insert("locked_by".into(), json!(locks.values().next()));
-        let text = serde_json::to_string_pretty(&fields).expect("plain values are JSON");
-        format!("{}\n", escape::json(&text)).into_bytes()
+        fields.into()
     }
+}
+
+pub(super) fn next_steps(commands: &[(String, String)]) -> Value {
+    commands.iter().map(|(purpose, command)| json!({ "purpose": purpose, "command": command })).collect()
 }

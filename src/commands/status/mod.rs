@@ -8,36 +8,33 @@
 //! | 4 | anything else | a check is false |
 //! | 7 | cannot tell | cannot tell |
 
+mod application;
 mod json;
 mod screen;
-mod together;
 
 use crate::cli::{GlobalArgs, OutputArg, StatusArgs};
 use crate::console::{color_mode, print, print_bytes, verbosity};
-use crate::load::application::Application;
-use crate::load::{self, LoadedFiles, language};
+use crate::load::{self, LoadedPlan, LoadedSite, System};
 use crate::runner::fleet::connect_fleet;
 use crate::runner::last_check::LastCheck;
 use crate::runner::last_proof::LastProof;
-use crate::runner::login_prompts::LoginPrompter;
-use crate::runner::readiness::{nodes, observations, read_only_fleet};
+use crate::runner::login_prompts::{LoginPrompter, answers_from_environment};
+use crate::runner::readiness::{nodes, observations};
 use crate::runner::reading::Reading;
 use crate::runner::situation::{Overview, survey};
-use crate::ui::Style;
-use crate::ui::plan::{PlanFormat, render};
+use crate::ui::{Observations, Style};
+use hawiz_control::advice::Advice;
+use hawiz_control::application::{Placement, join, overall_advice, overall_state};
 use hawiz_control::state::SystemState;
 use hawiz_control::{Situation, reachable_nodes};
 use hawiz_core::escape::{self, escape_line};
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::{Plan, Procedure};
+use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::shell::quote_text;
 use hawiz_engine::inspect::Inspection;
-use hawiz_journal::journal::{self, System};
-use hawiz_nodes::session::Fleet;
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
 /// The printed status of one site.
 struct PrintedStatus {
@@ -48,21 +45,18 @@ struct PrintedStatus {
 
 /// Shows one site, or several with the worst of their exit codes. With JSON, several sites are a list.
 pub(super) fn run(common: &GlobalArgs, args: &StatusArgs) -> Result<u8, Fatal> {
-    let state_dir = journal::state_dir(common.state_dir.as_deref()).ok();
-    let state_dir = state_dir.and_then(|dir| std::path::absolute(dir).ok());
     if args.sites.is_empty() {
-        let PrintedStatus { text, exit, state } = site_status(common, args, state_dir.as_deref())?;
+        let PrintedStatus { text, exit, state } = site_status(&LoadedSite::read(common, &args.set)?, args)?;
         print_bytes(&text);
         return Ok(if args.exit_code_per_state { state.exit_code() } else { exit.code() });
     }
     let json = common.output == Some(OutputArg::Json);
     let (mut worst, mut worst_state, mut documents) = (Exit::Ok, SystemState::Ok, Vec::new());
     let mut has_error = false;
-    // The process changes to `/` for the first site, so relative paths are resolved before.
-    let absolute = |site: &PathBuf| std::path::absolute(site).unwrap_or_else(|_| site.clone());
-    let paths: Vec<PathBuf> = args.sites.iter().map(absolute).collect();
-    for (site, path) in args.sites.iter().zip(paths) {
-        let result = site_status(&GlobalArgs { site: Some(path), ..common.clone() }, args, state_dir.as_deref());
+    // All are read before the process leaves the current folder.
+    let read = |path| LoadedSite::read(&GlobalArgs { site: Some(common.absolute(path)), ..common.clone() }, &args.set);
+    for (site, loaded) in args.sites.iter().zip(Vec::from_iter(args.sites.iter().map(read))) {
+        let result = loaded.and_then(|loaded| site_status(&loaded, args));
         let name = site.display().to_string();
         has_error |= result.is_err();
         worst = worst.most_severe(result.as_ref().map_or_else(|e| e.exit, |status| status.exit));
@@ -91,97 +85,108 @@ pub(super) fn run(common: &GlobalArgs, args: &StatusArgs) -> Result<u8, Fatal> {
     Ok(if args.exit_code_per_state && !has_error { worst_state.exit_code() } else { worst.code() })
 }
 
-/// Everything that is known about a site.
-struct SiteStatus<'a> {
-    /// The site file, if there are several; quoted for a shell.
-    site: Option<String>,
-    plan: &'a Plan,
+/// Everything that is known about a system.
+struct SystemStatus {
+    loaded: LoadedPlan,
     inspection: Inspection,
     situation: Situation,
-    /// See [`Situation::diagnose`].
+    /// For the screen: see [`Situation::diagnose`].
     diagnosis: Vec<(String, Vec<String>)>,
+    /// For JSON.
+    observations: Option<Observations>,
     last_check: Option<LastCheck>,
     last_proof: Option<LastProof>,
 }
 
-impl<'a> SiteStatus<'a> {
-    fn of(
-        (plan, system): (&'a Plan, &System),
-        files: &mut LoadedFiles,
-        state_dir: Option<&Path>,
-        fleet: &mut Fleet<LoginPrompter>,
-        reading: Reading,
-    ) -> Result<SiteStatus<'a>, Fatal> {
+impl SystemStatus {
+    fn of(system: &System, on: Option<&str>, reading: Reading, logins: LoginPrompter) -> Result<SystemStatus, Fatal> {
+        let (common, files) = (&system.common, &system.files()?);
+        let loaded =
+            files.load_plan(Procedure::Status, on.filter(|node| system.concerns(node)).map(String::from), None)?;
+        let (plan, state_dir) = (&loaded.plan, &common.state_dir()?);
+        let fleet = &mut connect_fleet(plan, &loaded.site_folder, state_dir, logins).answers_within(reading.limit);
         let inspect = |client: &mut dyn NodeClient| reading.inspect(plan, client, true, BTreeMap::new());
-        let (situation, inspection) = survey((files, plan, system), state_dir, fleet, inspect);
+        let (situation, inspection) = survey((files, plan, &common.system_of(plan)), state_dir, fleet, inspect);
         let mut members = reachable_nodes(plan, &inspection);
         members.retain(|node| plan.proof.iter().any(|proof| proof.node == *node));
         hawiz_control::roles::refuse_duplicate_nodes(&members, fleet)?;
-        let mut last_proof = state_dir.and_then(|dir| LastProof::load(dir, files));
-        let proven = last_proof.as_mut().filter(|proof| reachable_nodes(plan, &inspection).contains(&proof.node));
-        if let Some((proof, dir)) = proven.zip(state_dir) {
-            proof.compare_version(dir, files, fleet);
+        let (last_check, mut last_proof) = (LastCheck::load(state_dir, plan), LastProof::load(state_dir, files));
+        if let Some(proof) =
+            last_proof.as_mut().filter(|proof| reachable_nodes(plan, &inspection).contains(&proof.node))
+        {
+            proof.compare_version(state_dir, files, fleet);
         }
-        let last_check = state_dir.and_then(|dir| LastCheck::load(dir, plan));
-        Ok(SiteStatus { site: None, plan, inspection, situation, diagnosis: Vec::new(), last_check, last_proof })
+        let (diagnosis, observations) = match common.output {
+            Some(OutputArg::Json) => (Vec::new(), Some(observations(&inspection, fleet, plan))),
+            _ => (situation.diagnose(files, &mut nodes(fleet)), None),
+        };
+        Ok(SystemStatus { loaded, inspection, situation, diagnosis, observations, last_check, last_proof })
     }
+}
 
-    fn is_proven(&self) -> bool {
-        self.last_proof.as_ref().is_some_and(|proof| proof.outdated.is_none())
-    }
+/// The status of each system, and what follows from all of them.
+struct SiteStatus<'a> {
+    site: &'a LoadedSite,
+    systems: Vec<SystemStatus>,
+    placements: Vec<Placement>,
+    /// Each with what it must know of the others.
+    situations: Vec<Situation>,
+    /// The index of the system that is to be helped first.
+    first: usize,
+    state: SystemState,
+    exit: Exit,
+    style: Style,
+}
 
-    /// Each command that helps, after its purpose.
-    fn next_commands(&self) -> Vec<(String, String)> {
-        let advice = self.situation.advice().into_iter();
-        advice.map(|advice| (advice.purpose, advice.command.at_site(self.site.as_deref()))).collect()
+impl<'a> SiteStatus<'a> {
+    fn of(
+        site: &'a LoadedSite,
+        on: Option<&str>,
+        reading: Reading,
+        logins: &dyn Fn() -> LoginPrompter,
+    ) -> Result<SiteStatus<'a>, Fatal> {
+        site.on(on)?;
+        let systems = site.systems.iter().map(|system| SystemStatus::of(system, on, reading, logins()));
+        let systems: Vec<SystemStatus> = systems.collect::<Result<_, _>>()?;
+        let placements = Vec::from_iter(systems.iter().map(|it| Placement::of(&it.loaded.plan, &it.situation)));
+        let mut situations = Vec::from_iter(systems.iter().map(|it| it.situation.clone()));
+        let first = join(&mut situations, &placements);
+        let (state, exit) = overall_state(&situations);
+        let style = Style::stdout(color_mode(&site.common), verbosity(&site.common));
+        Ok(SiteStatus { site, systems, placements, situations, first, state, exit, style })
     }
+}
+
+/// Each command after its purpose. `site`: the site file if there are several, quoted for a shell.
+fn commands(advice: Vec<Advice>, site: Option<&str>) -> Vec<(String, String)> {
+    advice.into_iter().map(|advice| (advice.purpose, advice.command.at_site(site))).collect()
 }
 
 /// `logins` may ask the operator.
-pub(super) fn overview(common: &GlobalArgs, logins: &dyn Fn() -> LoginPrompter) -> Result<Overview, Fatal> {
-    if let Some(application) = Application::of(common)? {
-        return together::overview(&application, logins);
-    }
-    let files = &mut load::files(common, &Default::default())?;
-    let loaded = files.load_plan(Procedure::Status, None, None)?;
-    let (plan, state_dir) = (&loaded.plan, journal::state_dir(common.state_dir.as_deref())?);
-    let reading = Reading::new(common, None, true)?;
-    let mut fleet = connect_fleet(plan, &loaded.site_folder, &state_dir, logins()).answers_within(reading.limit);
-    let mut status =
-        SiteStatus::of((plan, &System::of(plan)), files, Some(&state_dir), &mut fleet, reading.without_progress())?;
-    status.diagnosis = status.situation.diagnose(files, &mut nodes(&mut fleet));
-    let translated = language::translate_for_display(common, plan)?;
-    let text = status
-        .overview(translated.as_ref().unwrap_or(plan), &Style::stdout(color_mode(common), verbosity(common)))
-        .text();
-    let (is_proven, exit) = (status.is_proven(), status.situation.state().1);
-    Ok(Overview { text, situation: status.situation, common: common.clone(), exit, is_proven })
+pub(super) fn overview(site: &LoadedSite, logins: &dyn Fn() -> LoginPrompter) -> Result<Overview, Fatal> {
+    let mut status = SiteStatus::of(site, None, Reading::new(&site.common, None, true)?.without_progress(), logins)?;
+    let text = status.screen(status.systems.iter().map(|system| system.overview(&status.style)).collect()).text();
+    let is_proven =
+        status.systems.iter().all(|it| it.last_proof.as_ref().is_some_and(|proof| proof.outdated.is_none()));
+    Ok(Overview { text, situation: status.situations.swap_remove(status.first), exit: status.exit, is_proven })
 }
 
-fn site_status(common: &GlobalArgs, args: &StatusArgs, state_dir: Option<&Path>) -> Result<PrintedStatus, Fatal> {
-    let site =
-        common.site.as_ref().filter(|_| !args.sites.is_empty()).map(|site| quote_text(&site.display().to_string()));
-    if let Some(application) = Application::of(common)? {
-        return together::status(&application, args, state_dir, site);
-    }
-    let mut files = load::files(common, &args.set)?;
-    let loaded = files.load_plan(Procedure::Status, args.set.on.clone(), None)?;
-    // Its paths may be relative, and the process changes to `/` when it connects.
-    let (plan, system) = (&loaded.plan, &System::of(&loaded.plan));
-    let translated = language::translate_for_display(common, plan)?;
+fn site_status(site: &LoadedSite, args: &StatusArgs) -> Result<PrintedStatus, Fatal> {
+    let common = &site.common;
+    let path =
+        common.site.as_ref().filter(|_| !args.sites.is_empty()).map(|path| quote_text(&path.display().to_string()));
     let reading = Reading::new(common, args.wait.timeout, false)?;
-    let mut fleet = read_only_fleet(common, &loaded)?.answers_within(reading.limit);
-    std::env::set_current_dir("/").ok();
-    let mut status = SiteStatus::of((plan, system), &mut files, state_dir, &mut fleet, reading)?;
-    status.site = site;
-    let style = Style::stdout(color_mode(common), verbosity(common));
+    load::leave_current_folder();
+    let status = SiteStatus::of(site, args.set.on.as_deref(), reading, &answers_from_environment)?;
+    let next = commands(overall_advice(&status.situations, status.first), path.as_deref());
     let text = if common.output == Some(OutputArg::Json) {
-        let observations = observations(&status.inspection, &mut fleet, plan);
-        status.add_fields(&render(plan, Some(&observations), PlanFormat::Json, &style))
+        let parts = status.systems.iter().map(|system| system.document(path.as_deref(), &status.style));
+        format!("{}\n", escape::json(&format!("{:#}", status.document(parts.collect(), &next))))
     } else {
-        status.diagnosis = status.situation.diagnose(&mut files, &mut nodes(&mut fleet));
-        status.screen(translated.as_ref().unwrap_or(plan), &style).into_bytes()
+        let (parts, tables): (Vec<_>, Vec<_>) = status.systems.iter().map(|it| it.findings(&status.style)).unzip();
+        let mut screen = status.screen(parts);
+        screen.add_commands(&next);
+        tables.iter().filter(|table| !table.is_empty()).fold(screen.text(), |text, table| format!("{text}\n{table}"))
     };
-    let (state, exit) = status.situation.state();
-    Ok(PrintedStatus { text, exit, state })
+    Ok(PrintedStatus { text: text.into_bytes(), exit: status.exit, state: status.state })
 }

@@ -1,6 +1,6 @@
 //! The text of `hawiz status`: the most important fact first, then each node, then the next command.
 
-use super::SiteStatus;
+use super::SystemStatus;
 use crate::runner::check_results::{Detail, check_table, comparisons, failed_checks, unexplained};
 use crate::ui::layout::{without_numbers, wrap_indented};
 use crate::ui::report::command_lines;
@@ -10,7 +10,7 @@ use hawiz_control::Situation;
 use hawiz_control::situation::{Node, Role};
 use hawiz_control::state::SystemState;
 use hawiz_core::escape::{display_width, escape_line, truncate};
-use hawiz_core::plan::{Plan, Reach};
+use hawiz_core::plan::Reach;
 use std::io::IsTerminal;
 
 /// More inactive nodes share one row.
@@ -77,19 +77,13 @@ pub(super) fn moment(utc: &str) -> String {
     time.with_timezone(&chrono::Local).format(if recent { "%a %H:%M" } else { "%Y-%m-%d %H:%M" }).to_string()
 }
 
-impl SiteStatus<'_> {
-    /// `plan`: perhaps translated.
-    pub(super) fn screen(&self, plan: &Plan, style: &Style) -> String {
-        let (mut screen, checks) = self.findings(plan, style);
-        screen.add_commands(&self.next_commands());
-        if checks.is_empty() { screen.text() } else { format!("{}\n{checks}", screen.text()) }
-    }
-
+impl SystemStatus {
     /// What stands before the commands, and the tables after them.
-    pub(super) fn findings(&self, plan: &Plan, style: &Style) -> (Screen, String) {
+    pub(super) fn findings(&self, style: &Style) -> (Screen, String) {
+        let plan = &*self.loaded.shown();
         let (mut screen, state) = (self.head(style), self.situation.state().0);
         let mut checks = String::new();
-        if !self.plan.exclusive || style.verbose > 0 {
+        if !self.loaded.plan.exclusive || style.verbose > 0 {
             checks = check_table(plan, &self.inspection, style);
         } else {
             let detail = match state {
@@ -105,7 +99,8 @@ impl SiteStatus<'_> {
     }
 
     /// The few lines that the wizard shows above its choices.
-    pub(super) fn overview(&self, plan: &Plan, style: &Style) -> Screen {
+    pub(super) fn overview(&self, style: &Style) -> Screen {
+        let plan = &*self.loaded.shown();
         let (mut screen, situation) = (self.head(style), &self.situation);
         let mut faults = unexplained(plan, &self.inspection);
         // Other checks are false for the same cause, or the wizard offers their remedy.
@@ -124,13 +119,13 @@ impl SiteStatus<'_> {
         let is_waiting = state == SystemState::PartlyActive && situation.awaits_its_address();
         let shown = if is_waiting { SystemState::Unknown } else { state };
         let mut screen = Screen::new(shown, &situation.headline(&moment), style);
-        let (width, identity) = (screen.width, self.plan.identity.as_ref());
+        let (width, identity) = (screen.width, self.loaded.plan.identity.as_ref());
         if let Some(name) =
             identity.filter(|identity| identity.part.is_none()).and_then(|identity| identity.name.as_ref())
         {
             screen.add(format!("system {name}"));
         }
-        if self.plan.exclusive {
+        if self.loaded.plan.exclusive {
             self.node_table(style, width - 4).iter().for_each(|row| screen.add(row));
         }
         if let Some(answer) = situation.service.as_ref().filter(|_| !situation.awaits_its_address()) {

@@ -6,10 +6,11 @@ mod findings;
 
 use crate::cli::{GlobalArgs, OutputArg};
 use crate::console::{CommandResult, print, verbosity};
-use crate::load::application::Application;
 use crate::load::sample_site::plan_with_sample_site;
 use crate::load::trial_plans::plan_every_procedure;
-use crate::load::{find_playbook, find_site_file, language, parse_playbook, playbook, read_trusted, site};
+use crate::load::{
+    LoadedSite, SiteFile, find_playbook, find_site_file, language, parse_playbook, playbook, read_trusted, select,
+};
 use crate::runner::series::each_system;
 use crate::ui::layout::count;
 use findings::Findings;
@@ -24,18 +25,36 @@ use std::path::Path;
 
 /// Without a file: the site file, its playbook, and the plan of each procedure.
 pub(super) fn run(common: &GlobalArgs, path: Option<&Path>, is_deep: bool) -> CommandResult {
-    let of_path = GlobalArgs { site: path.map(Path::to_path_buf).or(common.site.clone()), ..common.clone() };
-    if let Some(application) = Application::of(&of_path)? {
-        return each_system(&application.on(None)?, true, |common, _| run(common, None, is_deep));
+    let file = &match path {
+        Some(path) => SiteFile { path: path.into(), text: read_trusted(path, "file")? },
+        None => SiteFile::read(common)?,
+    };
+    let is_application =
+        common.only.is_none() && Site::has_systems(&file.text) && file.parse(&mut Problems::default()).is_some();
+    if !is_application {
+        return validate(common, file, path.is_none(), is_deep);
     }
+    let site = LoadedSite::of_file(common, file, &Default::default())?;
+    each_system(&site.on(None)?, true, |system| {
+        validate(&GlobalArgs { only: Some(system.name().into()), ..common.clone() }, file, true, is_deep)
+    })
+}
+
+/// Unlike a run, it reads each file to its end, to find all mistakes. Without `is_site`, the file may be of any kind.
+fn validate(common: &GlobalArgs, file: &SiteFile, is_site: bool, is_deep: bool) -> CommandResult {
     let (mut problems, mut subject) = (Problems::only_told(), None);
-    let results = match path {
-        Some(path) if is_deep && kind(&read_trusted(path, "file")?) == Kind::Playbook && has_site(common, path) => {
-            let playbook = Some(Path::new(".").join(path).display().to_string());
-            validate_site(&GlobalArgs { playbook, ..common.clone() }, &mut problems, &mut subject)?
-        }
-        Some(path) => validate_file(common, path, &mut problems, &mut subject)?,
-        None => validate_site(common, &mut problems, &mut subject)?,
+    let results = if is_site {
+        validate_site(common, file, &mut problems, &mut subject)?
+    } else if is_deep && kind(&file.text) == Kind::Playbook && has_site(common, &file.path) {
+        let playbook = Some(Path::new(".").join(&file.path).display().to_string());
+        validate_site(
+            &GlobalArgs { playbook, ..common.clone() },
+            &SiteFile::read(common)?,
+            &mut problems,
+            &mut subject,
+        )?
+    } else {
+        validate_file(common, file, &mut problems, &mut subject)?
     };
     let valid = problems.is_empty();
     if is_deep && valid && subject.is_none() {
@@ -87,29 +106,29 @@ struct Subject {
 /// Returns the lines to print if there are no problems.
 fn validate_file(
     common: &GlobalArgs,
-    path: &Path,
+    file: &SiteFile,
     problems: &mut Problems,
     subject: &mut Option<Subject>,
 ) -> Result<Vec<String>, Fatal> {
-    let text = read_trusted(path, "file")?;
+    let SiteFile { path, text } = file;
     let name = path.display().to_string();
     if hawiz_playbook::playbook::is_shell_file(&name) {
         return Err(Fatal::new(Exit::Usage, format!("{name}: a shell file is checked with its playbook"))
             .hint("validate the playbook that includes it"));
     }
     let mut playbook_report = PlaybookReport::default();
-    let kind_name = match (kind(&text), language::translated_playbook(path)) {
+    let kind_name = match (kind(text), language::translated_playbook(path)) {
         (Kind::Site, _)
-            if common.playbook.is_some() || common.only.is_some() || Site::playbook_name(&text).is_some() =>
+            if common.playbook.is_some() || common.only.is_some() || Site::playbook_name(text).is_some() =>
         {
-            return validate_site(&GlobalArgs { site: Some(path.to_path_buf()), ..common.clone() }, problems, subject);
+            return validate_site(common, file, problems, subject);
         }
         (Kind::Site, _) => {
-            Site::parse(&name, &text, path.parent().unwrap_or(Path::new(".")), problems);
+            Site::parse(&name, text, path.parent().unwrap_or(Path::new(".")), problems);
             "site file"
         }
         (Kind::Answers, _) => {
-            AnswersFile::parse(&name, &text, problems);
+            AnswersFile::parse(&name, text, problems);
             "answers file"
         }
         (_, Some(translated)) => {
@@ -118,16 +137,16 @@ fn validate_file(
                 Some((playbook, _)) if playbook.whole => {
                     language::check_translation(path, &playbook, problems)?;
                 }
-                _ => drop(Translation::parse(&name, &text, problems)),
+                _ => drop(Translation::parse(&name, text, problems)),
             }
             "translation"
         }
         (Kind::Translation, None) => {
-            Translation::parse(&name, &text, problems);
+            Translation::parse(&name, text, problems);
             "translation"
         }
         (Kind::Playbook, None) => {
-            playbook_report = PlaybookReport::of_file(path, &text, problems)?;
+            playbook_report = PlaybookReport::of_file(path, text, problems)?;
             "playbook"
         }
     };
@@ -195,26 +214,27 @@ fn print_warnings(problems: &Problems, file: usize, warnings: Vec<Problem>) {
 
 fn validate_site(
     common: &GlobalArgs,
+    file: &SiteFile,
     problems: &mut Problems,
     subject: &mut Option<Subject>,
 ) -> Result<Vec<String>, Fatal> {
-    let mut sources = Vec::new();
-    let (site, site_index) = site(common, problems, &mut sources)?;
-    let Some(site) = site else {
-        let text = problems.files[site_index].text.clone();
+    let mut sources = vec![file.source()];
+    let Some((site, site_index)) = file.parse(problems) else {
         // The site file has mistakes. Those of its playbook are reported at the same time.
-        if let Some(name) = common.playbook.clone().or_else(|| Site::playbook_name(&text)) {
-            let path = find_site_file(common)?;
-            let folder = path.parent().filter(|_| common.playbook.is_none()).unwrap_or(Path::new(""));
+        if let Some(name) = common.playbook.clone().or_else(|| Site::playbook_name(&file.text)) {
+            let folder = file.path.parent().filter(|_| common.playbook.is_none()).unwrap_or(Path::new(""));
             if let Ok((path, text)) = find_playbook(&name, folder) {
                 PlaybookReport::of_file(Path::new(&path), &text, problems)?;
             }
         }
         return Ok(Vec::new());
     };
+    let site = select(common, &site, common.only.as_deref())?;
     print_warnings(problems, site_index, site.warnings());
-    let (playbook, index) = playbook(common, &site, site_index, problems, &mut sources)?;
-    let Some(playbook) = playbook else { return Ok(Vec::new()) };
+    let Some((playbook, index)) = playbook(common, &site, site_index, problems, &mut sources)? else {
+        return Ok(Vec::new());
+    };
+    language::find_translation(common, site.language.as_deref(), &sources)?;
     print_warnings(problems, index, playbook.warnings.clone());
     if !playbook.whole {
         check_scripts(&playbook, index, problems);

@@ -24,7 +24,7 @@ use std::os::unix::process::CommandExt;
 
 const UNLOCK_REASON: &str = "its run has ended";
 
-pub(super) fn run(common: &GlobalArgs, files: &mut LoadedFiles, command: &Command) -> CommandResult {
+pub(super) fn run(common: &GlobalArgs, files: &LoadedFiles, command: &Command) -> CommandResult {
     let mut command = command.clone();
     if let Command::Failover { from, to, unplanned, .. } = &mut command {
         let request = FailoverRequest { from: from.clone(), to: to.clone(), unplanned: *unplanned };
@@ -48,11 +48,11 @@ pub(super) fn run(common: &GlobalArgs, files: &mut LoadedFiles, command: &Comman
 /// Asks for the roles that neither the files nor the nodes tell.
 fn complete_roles(
     common: &GlobalArgs,
-    files: &mut LoadedFiles,
+    files: &LoadedFiles,
     mut roles: FailoverRequest,
 ) -> Result<Option<FailoverRequest>, Fatal> {
     let is_exclusive = files.playbook.is_exclusive();
-    let is_open = |files: &mut LoadedFiles, roles: &FailoverRequest| {
+    let is_open = |files: &LoadedFiles, roles: &FailoverRequest| {
         !(is_exclusive && needs_nodes(files, roles))
             && files.make_plan(Procedure::Failover, None, Some(roles.clone())).is_err()
     };
@@ -141,7 +141,7 @@ fn flags(common: &GlobalArgs) -> Vec<OsString> {
         [(ColorArg::Always, "always"), (ColorArg::Never, "never")].into_iter().find(|(it, _)| *it == common.color);
     let values = [
         ("--site", common.site.clone().map(OsString::from)),
-        ("--only", common.only.clone().filter(|_| common.outermost.is_none()).map(OsString::from)),
+        ("--only", common.only.clone().map(OsString::from)),
         ("--playbook", common.playbook.clone().map(OsString::from)),
         ("--state-dir", common.state_dir.clone().map(OsString::from)),
         ("--lang", common.lang.clone().map(OsString::from)),

@@ -4,8 +4,7 @@ use super::command::start_words;
 use super::{first_commands, has_operator};
 use crate::cli::{GlobalArgs, InitArgs, InputArgs};
 use crate::console::{CommandResult, print, print_wrapped};
-use crate::load;
-use crate::load::application::Application;
+use crate::load::{self, LoadedSite};
 use crate::runner::preview::terminal;
 use crate::runner::series::has_ended_well;
 use hawiz_core::problem::{Exit, Fatal};
@@ -56,9 +55,7 @@ pub fn lead_on(common: &GlobalArgs, args: &InitArgs, next: &str) -> CommandResul
     let is_led = has_operator(common) && args.nodes.is_empty() && args.answers.is_none();
     let mut commands = Vec::new();
     if is_led {
-        let last = Application::of(common)?.and_then(|mut application| application.systems.pop());
-        commands =
-            first_commands(&load::files(last.as_ref().map_or(common, |system| system.turn()), &InputArgs::default())?);
+        commands = first_commands(&LoadedSite::read(common, &InputArgs::default())?.outermost().files()?);
     }
     if commands.is_empty() {
         print(next);

@@ -12,8 +12,7 @@ pub(super) use first_steps::{lead_on, offer_site_file};
 
 use crate::cli::{GlobalArgs, InputArgs, OutputArg};
 use crate::console::{CommandResult, is_interactive, print, print_wrapped};
-use crate::load::application::Application;
-use crate::load::{self, LoadedFiles};
+use crate::load::{self, LoadedFiles, LoadedSite};
 use crate::prompt::form::Ended;
 use crate::runner::login_prompts::{LoginPrompter, RememberedLogins};
 use crate::runner::preview::terminal;
@@ -33,7 +32,7 @@ pub(super) fn has_operator(common: &GlobalArgs) -> bool {
 /// Ends as `status` would at that moment.
 pub(super) fn run(
     common: &GlobalArgs,
-    look: impl Fn(&GlobalArgs, &dyn Fn() -> LoginPrompter) -> Result<Overview, Fatal>,
+    look: impl Fn(&LoadedSite, &dyn Fn() -> LoginPrompter) -> Result<Overview, Fatal>,
 ) -> CommandResult {
     if !has_operator(common) {
         let hint = Hint::command("see the state and the next commands", SuggestedCommand::Status);
@@ -46,12 +45,14 @@ pub(super) fn run(
     // Whether the last command was to end the work.
     let mut may_be_done = false;
     loop {
+        // The operator may have corrected the files since the last command.
+        let site = LoadedSite::read(common, &InputArgs::default())?;
         let notice = terminal(common)?.notice("Checking the nodes and the service ...");
-        let overview = look(common, &|| logins.prompter(common, notice.clone()));
+        let overview = look(&site, &|| logins.prompter(common, notice.clone()));
         notice.remove();
-        let Overview { text, situation, common: mut own, exit, is_proven } = overview?;
+        let Overview { text, situation, exit, is_proven } = overview?;
         print(&text);
-        let mut files = load::files(&own, &InputArgs::default())?;
+        let mut files = site.system(situation.system.as_deref()).files()?;
         known.has_failover = files.playbook.has_failover();
         (known.has_drill, known.is_proven) = (files.playbook.drill.is_some(), is_proven);
         if may_be_done && situation.is_healthy() {
@@ -65,19 +66,17 @@ pub(super) fn run(
                 continue;
             }
             Action::More => {
-                if let Some(application) = Application::of(common)? {
-                    let items =
-                        Vec::from_iter(application.names().into_iter().map(|name| (name.into(), String::new())));
+                if site.is_application() {
+                    let items = Vec::from_iter(site.systems.iter().map(|system| (system.name().into(), String::new())));
                     let Ok(at) = terminal(common)?.ask_choices("Of which system?", &items) else { continue };
-                    own = application.systems[at].turn().clone();
-                    files = load::files(&own, &InputArgs::default())?;
+                    files = site.systems[at].files()?;
                 }
-                procedures::choose(common, &mut files, &situation)?
+                procedures::choose(common, &files, &situation)?
             }
             Action::Run(command) => Some(command),
         };
         let Some(command) = command else { continue };
-        let ended = command::run(common, &mut files, &command)?;
+        let ended = command::run(common, &files, &command)?;
         // A site that was just set up is to be proven next.
         may_be_done = has_ended_well(ended) && (command != set_up_all() || !known.has_drill);
         match ended {

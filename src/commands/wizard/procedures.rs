@@ -14,7 +14,7 @@ use hawiz_playbook::playbook::{self, Stage, canonical};
 /// `None` if the operator goes back. The node of a procedure is empty, until [`complete`] asks for it.
 pub(super) fn choose(
     common: &GlobalArgs,
-    files: &mut LoadedFiles,
+    files: &LoadedFiles,
     situation: &Situation,
 ) -> Result<Option<Command>, Fatal> {
     let has = |procedure: Procedure| files.playbook.has(procedure);

@@ -2,16 +2,18 @@
 
 use super::checker::{self, Violation};
 use super::operator::Operator;
-use super::site::{Manner, Order, Process, Run, Site, System};
+use super::site::{Manner, Order, Process, Run, Site, System, decide};
 use super::story::{Recovery, Story};
 use super::transcript;
+use hawiz_control::application::{self, in_order, select};
+use hawiz_control::resume::require_active;
 use hawiz_core::plan::application::Part;
 use hawiz_core::plan::{Gate, Identity, Phase, Plan, StepKind};
 use hawiz_core::question::{AnswerRecord, Prompter, Question};
 use hawiz_core::records::event::Verdict;
-use hawiz_core::records::run_state::RunState;
-use hawiz_engine::{Lead, final_change, has_moved, roll_back_together, run_together};
+use hawiz_engine::{Coordinator, has_moved, roll_back_together, run_together};
 use hawiz_model::{Cause, Client, Command, Device, Effect, Entry, Fault, Happening};
+use hawiz_playbook::planner::FailoverRequest;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -25,7 +27,7 @@ pub struct Application {
     pub has_rolled_back: bool,
 }
 
-impl Lead for Operator {
+impl Coordinator for Operator {
     fn turn(&mut self, _: usize) {}
     fn decide(&mut self, _: &[(usize, Question)]) -> AnswerRecord {
         let (stage, digest, lines, view) = Default::default();
@@ -68,13 +70,28 @@ impl Application {
         format!("== database\n{}== application\n{}", transcript::of(&self.sites[0]), transcript::of(&self.sites[1]))
     }
 
+    /// What the command makes of an order for each system. Both are on one node, so a failover must select both.
+    fn orders(&self, order: &Order) -> Vec<Order> {
+        let Order::Failover { from, to, unplanned } = order.clone() else { return vec![order.clone(); 2] };
+        let request = FailoverRequest { from: Some(from), to: Some(to), unplanned };
+        let selected = select(&self.sites.each_ref().map(|site| site.placement()), &request).expect("both can move");
+        assert_eq!(selected.len(), 2, "{selected:?}");
+        let own = |(_, order)| match order {
+            application::Order::Failover { from: Some(from), to: Some(to), unplanned } => {
+                Order::Failover { from, to, unplanned }
+            }
+            other => panic!("{request:?} has become {other:?}"),
+        };
+        selected.into_iter().map(own).collect()
+    }
+
     fn begin(&mut self, order: &Order, manner: &Manner) {
         let identity = |site: &Rc<Site>, name: &str| {
             let part = Some(Part { name: name.into(), application: "one".into(), needs: Vec::new() });
             Identity { part, ..site.system.identity.clone() }
         };
         let together = vec![identity(&self.sites[0], "db"), identity(&self.sites[1], "app")];
-        let run = |(site, own): (&Rc<Site>, &Identity)| {
+        let run = |((site, own), order): ((&Rc<Site>, &Identity), &Order)| {
             let plan = Plan::clone(&site.new_run(order, manner)?.plan);
             let mut plan = Plan { identity: Some(own.clone()), together: together.clone(), ..plan };
             // The model reads only scripts. As an operation, the copy runs while the next system stops.
@@ -89,64 +106,46 @@ impl Application {
             }
             Some(site.run_of(order, Rc::new(plan)))
         };
-        self.runs = self.sites.iter().zip(&together).map(run).collect::<Option<_>>().unwrap_or_default();
-        let members = if matches!(order, Order::Deactivate(_)) { [1, 0] } else { [0, 1] };
-        self.invoke(&members[..self.runs.len()], order, manner, None);
-    }
-
-    fn is_done(&self, at: usize) -> bool {
-        let state = self.runs[at].state();
-        matches!(state.finished, Some((Verdict::Completed | Verdict::Degraded, _))) && !state.undoing
-    }
-
-    /// `resume` or `rollback`, as the command selects the systems.
-    fn go_on(&mut self, order: Order, manner: &Manner) {
-        let states = Vec::from_iter(self.runs.iter().map(|run| run.state()));
-        let is_undo = order == Order::Rollback || states.iter().any(|state| state.undoing);
-        let has_moved =
-            |at: &usize| self.runs[*at].plan.failover.is_some() && has_moved(&self.runs[*at].plan, &states[*at]);
-        let (mut members, moved) = (Vec::from_iter(0..states.len()), (0..states.len()).find(has_moved));
-        let is_served = |at: usize| {
-            let cluster = self.sites[at].model.read();
-            !self.runs[at].plan.activates
-                || cluster.machine("b").answers() && cluster.machine("b").facts.contains_key(self.services[at])
-        };
-        let is_refused = match is_undo {
-            true => {
-                let is_final = |(run, state): (&Rc<Run>, &RunState)| final_change(&run.plan, state).is_some();
-                moved.is_some()
-                    || !states.iter().any(|state| state.undoing) && self.runs.iter().zip(&states).any(is_final)
-            }
-            false => {
-                let is_over =
-                    states.iter().all(|state| !state.resumable()) && !members.iter().any(|at| self.is_done(*at));
-                is_over || members.iter().any(|at| self.is_done(*at) && !is_served(*at))
-            }
-        };
-        let needs_undo = |at: usize| !states[at].steps_to_undo().is_empty() || states[at].finished.is_none();
-        members.retain(|at| !is_refused && if is_undo { needs_undo(*at) } else { !self.is_done(*at) });
-        if self.runs.iter().any(|run| run.plan.closing.is_some()) {
-            members.reverse();
+        self.runs = self
+            .sites
+            .iter()
+            .zip(&together)
+            .zip(&self.orders(order))
+            .map(run)
+            .collect::<Option<_>>()
+            .unwrap_or_default();
+        if let Some(first) = self.runs.first() {
+            self.invoke(&in_order(&first.plan.procedure, vec![0, 1]), order, manner, None);
         }
-        let moved = (0..states.len())
-            .find(|at| self.runs[*at].plan.failover.is_some() && self.is_done(*at))
-            .map(|at| self.runs[at].plan.system_name().into());
-        self.invoke(&members, if is_undo { &Order::Rollback } else { &Order::Resume }, manner, moved);
+    }
+
+    /// `resume` or `rollback`.
+    fn go_on(&mut self, order: Order, manner: &Manner) {
+        let Some(first) = self.runs.first() else { return };
+        let members = in_order(&first.plan.procedure, vec![0, 1]);
+        let runs = Vec::from_iter(members.iter().map(|at| Rc::clone(&self.runs[*at])));
+        let Some(next) = decide(&runs, &order) else { return };
+        if next
+            .must_be_active
+            .iter()
+            .all(|at| require_active(&runs[*at].plan, &self.sites[members[*at]].placement()).is_ok())
+        {
+            let moved = next.moved.map(|at| runs[at].plan.system_name().into());
+            let members = Vec::from_iter(next.systems.iter().map(|at| members[*at]));
+            self.invoke(&members, if next.is_undo { &Order::Rollback } else { &Order::Resume }, manner, moved);
+        }
     }
 
     fn invoke(&mut self, members: &[usize], order: &Order, manner: &Manner, moved: Option<String>) {
-        if members.is_empty() {
-            return;
-        }
         let (model, Manner { has_terminal, choices, .. }) = (self.sites[0].model.clone(), manner.clone());
         let client = Client::new(&model);
         let process = |at: &usize| Process::new(&self.sites[*at], &self.runs[*at], order, manner, client.beside());
         let mut processes = Vec::from_iter(members.iter().map(process));
-        let mut lead = Operator { model, client: client.clone(), has_terminal, choices, asked: 0 };
+        let mut coordinator = Operator { model, client: client.clone(), has_terminal, choices, asked: 0 };
         let engines = processes.iter_mut().map(Process::engine).collect();
         let results = match order {
-            Order::Rollback => roll_back_together(engines, &mut lead),
-            _ => run_together(engines, moved, &mut lead).into_iter().map(Some).collect(),
+            Order::Rollback => roll_back_together(engines, &mut coordinator),
+            _ => run_together(engines, moved, &mut coordinator).into_iter().map(Some).collect(),
         };
         processes.into_iter().zip(results).for_each(|(process, result)| process.end(result));
         let is_undone = self.runs.iter().any(|run| matches!(run.state().finished, Some((Verdict::RolledBack, _))));

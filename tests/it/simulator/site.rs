@@ -2,7 +2,9 @@
 
 use super::operator::Operator;
 use super::playbook::Shape;
+use hawiz_control::application::Placement;
 use hawiz_control::clean_up::{self, CleanUp, Closing};
+use hawiz_control::resume::{self, Continuation, Direction, RecordedRun};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Nodes, Situation, reachable_nodes, roles};
 use hawiz_core::node_client::NodeClient;
@@ -139,7 +141,7 @@ impl hawiz_control::Plans for &System {
     fn site(&self) -> &hawiz_playbook::site::Site {
         &self.site
     }
-    fn plan(&mut self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal> {
+    fn plan(&self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal> {
         Ok(Plan::clone(&self.plan_of(request(procedure, target)).expect("no node is left out")))
     }
 }
@@ -237,8 +239,25 @@ pub struct Site {
     name: Option<&'static str>,
 }
 
-fn can_be_undone(state: &RunState) -> bool {
-    state.changed_still() || state.undoing && state.finished.is_none()
+/// What `resume` or `rollback` does with the runs of these systems. `None` if it refuses.
+pub fn decide(runs: &[Rc<Run>], order: &Order) -> Option<Continuation> {
+    let states = Vec::from_iter(runs.iter().map(|run| run.state()));
+    // The operator names no run that a later one has superseded.
+    let recorded = runs.iter().zip(&states).map(|(run, state)| RecordedRun {
+        id: &state.run,
+        plan: run.plan.in_force(state.unplanned.is_some()),
+        state,
+        verdict: resume::last_verdict(run.journal.borrow().iter()),
+        holder: None,
+        is_unconfirmed: false,
+        superseded_by: None,
+    });
+    let direction = if *order == Order::Rollback { Direction::RollBack } else { Direction::Run };
+    resume::decide(&Vec::from_iter(recorded), direction).ok()
+}
+
+fn is_accepted(run: &Rc<Run>, order: &Order) -> bool {
+    decide(std::slice::from_ref(run), order).is_some()
 }
 
 impl Site {
@@ -334,17 +353,11 @@ impl Site {
         })
     }
 
-    /// The run that `resume` or `rollback` selects: the last one that has changed something or was killed.
+    /// The run that the operator names: the last one that has changed something or was killed.
     fn recorded_run(&self, order: &Order) -> Option<Rc<Run>> {
         let runs = self.runs.borrow();
         let is_candidate = |run: &&Rc<Run>| run.state().has_changed_anything() || run.state().finished.is_none();
-        let run = runs.iter().rev().find(is_candidate)?;
-        let state = run.state();
-        let is_possible = match order {
-            Order::Resume => state.resumable(),
-            _ => can_be_undone(&state),
-        };
-        is_possible.then(|| Rc::clone(run))
+        runs.iter().rev().find(is_candidate).filter(|run| is_accepted(run, order)).cloned()
     }
 
     fn client(&self) -> Client {
@@ -358,6 +371,10 @@ impl Site {
         let result = work(&plan, &mut Nodes { client: &mut self.client(), masker: Default::default() });
         self.model.write().faults = faults;
         result
+    }
+
+    pub fn placement(&self) -> Placement {
+        self.outside_a_run(|plan, nodes| Placement::of_proofs(plan, &nodes.inspect(plan, true), nodes))
     }
 
     pub fn situation(&self) -> Situation {
@@ -377,7 +394,7 @@ impl Site {
         self.outside_a_run(|plan, nodes| {
             let inspection = &nodes.inspect(plan, true);
             let locks = nodes.client.lock_state(&reachable_nodes(plan, inspection));
-            Survey { plan, inspection, locks, run: Ok(run) }.situation(&mut &*self.system, nodes)
+            Survey { plan, inspection, locks, run: Ok(run) }.situation(&&*self.system, nodes)
         })
     }
 
@@ -423,11 +440,11 @@ impl Site {
             SuggestedCommand::Run { node, .. } => Order::Rejoin(node),
             SuggestedCommand::Settle => Order::Settle,
             SuggestedCommand::Resume(run) => {
-                let run = run.and_then(|run| self.run_named(&run)).filter(|run| run.state().resumable());
+                let run = run.and_then(|run| self.run_named(&run)).filter(|run| is_accepted(run, &Order::Resume));
                 return run.into_iter().for_each(|run| self.invoke(&run, &Order::Resume, manner));
             }
             SuggestedCommand::Rollback { run, .. } => {
-                let run = run.and_then(|run| self.run_named(&run)).filter(|run| can_be_undone(&run.state()));
+                let run = run.and_then(|run| self.run_named(&run)).filter(|run| is_accepted(run, &Order::Rollback));
                 return run.into_iter().for_each(|run| self.invoke(&run, &Order::Rollback, manner));
             }
             SuggestedCommand::Failover { from, to, unplanned, attest } => {
@@ -437,7 +454,7 @@ impl Site {
                         self.system.plan_of(self::request(Procedure::Failover, None)).expect("no node is left out");
                     let inspect =
                         &|plan: &Plan, client: &mut dyn NodeClient| hawiz_engine::inspect::inspect(plan, client, true);
-                    roles::Search { files: &mut &*self.system, nodes, inspect, attest: &attest }
+                    roles::Search { files: &&*self.system, nodes, inspect, attest: &attest }
                         .complete(&plan, &mut request)
                 };
                 let (Ok(_), Some(from)) = (self.outside_a_run(search), request.from) else { return };
@@ -451,7 +468,7 @@ impl Site {
                 return drop(self.outside_a_run(|_, nodes| nodes.client.break_lock(&node, "")));
             }
             SuggestedCommand::TakeOver { run, .. } => {
-                let Some(run) = self.run_named(&run).filter(|run| run.state().resumable()) else { return };
+                let Some(run) = self.run_named(&run).filter(|run| is_accepted(run, &Order::Resume)) else { return };
                 self.runs.borrow_mut().push(Rc::clone(&run));
                 return self.invoke(&run, &Order::Resume, manner);
             }

@@ -8,6 +8,7 @@ from tests.support.story import ControlHost, Story, read_until, result, until
 from tests.system.upgrades.pairs import BALLAST, Pair, released_pair
 
 LOCKED = 5
+ROLLED_BACK = 9
 
 
 def the_pair_is_healthy_and_its_runs_are_known(hosts: Pair) -> None:
@@ -66,12 +67,31 @@ def a_run_of_this_build_excludes_the_release(hosts: Pair) -> None:
     excludes(hosts, hosts, hosts.old_elsewhere)
 
 
-def a_killed_run_of_the_release_is_resumed(hosts: Pair) -> None:
-    failover = hosts.old.start("failover", "--yes")
+def kill_during_a_failover(release: ControlHost) -> None:
+    failover = release.start("failover", "--yes")
     read_until(failover, " change: Stop ")
     failover.kill()
     failover.wait()
+
+
+def a_killed_run_of_the_release_is_resumed(hosts: Pair) -> None:
+    kill_during_a_failover(hosts.old)
     hosts.hawiz("resume", "--yes", says="done and verified")
+    hosts.has_moved()
+    hosts.is_healthy()
+
+
+def a_killed_run_of_the_release_is_rolled_back(hosts: Pair) -> None:
+    kill_during_a_failover(hosts.old)
+    hosts.hawiz("rollback", "--yes", code=ROLLED_BACK)
+    hosts.is_healthy()
+
+
+def a_killed_run_of_the_release_is_taken_over(hosts: Pair) -> None:
+    kill_during_a_failover(hosts.old_elsewhere)
+    for node in hosts.kind.nodes:
+        hosts.hawiz("unlock", node, "--reason", "it was killed", "--wait")
+    hosts.hawiz("resume", "--from", hosts.standby, "--yes", says="done and verified")
     hosts.has_moved()
     hosts.is_healthy()
 
@@ -106,6 +126,8 @@ CASES = [
     a_run_of_the_release_excludes_this_build,
     a_run_of_this_build_excludes_the_release,
     a_killed_run_of_the_release_is_resumed,
+    a_killed_run_of_the_release_is_rolled_back,
+    a_killed_run_of_the_release_is_taken_over,
     setup_needs_no_outage_and_no_full_copy,
 ]
 

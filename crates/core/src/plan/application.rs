@@ -41,7 +41,17 @@ impl Plan {
         self.identity.as_ref().map_or("", Identity::short_name)
     }
 
-    /// The same, if it is a system of an application.
+    /// Whether its run is a part of the joint run of an application.
+    pub fn is_joint(&self) -> bool {
+        !self.together.is_empty()
+    }
+
+    /// A line of output. In a joint run it begins with the name of the system.
+    pub fn with_system(&self, text: &str) -> String {
+        if self.is_joint() { format!("{}: {text}", self.system_name()) } else { text.into() }
+    }
+
+    /// Its name, if it is a system of an application.
     pub fn part_name(&self) -> Option<&str> {
         Some(&self.identity.as_ref()?.part.as_ref()?.name)
     }

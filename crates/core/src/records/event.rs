@@ -128,6 +128,24 @@ pub enum Verdict {
     Dry,
 }
 
+impl Verdict {
+    pub fn describe(self) -> &'static str {
+        match self {
+            Verdict::Completed => "done and verified",
+            Verdict::Degraded => "done, but steps failed or were skipped",
+            Verdict::Declined => "declined; nothing was changed",
+            Verdict::NotReady => "not ready; nothing was changed",
+            Verdict::Locked => "another run holds the lock, or took it",
+            Verdict::Stopped => "stopped; changes made so far are still in place",
+            Verdict::Failed => "failed; changes made so far are still in place",
+            Verdict::Unknown => "the outcome of a step is unknown",
+            Verdict::RolledBack => "rolled back",
+            Verdict::Stuck => "stuck: an undo failed",
+            Verdict::Dry => "continued as a dry run; no further changes",
+        }
+    }
+}
+
 /// How a node was proven inactive, or why it was not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

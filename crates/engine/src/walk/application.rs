@@ -20,7 +20,7 @@ use hawiz_core::records::run_state::RunState;
 use std::time::Duration;
 
 /// What the systems have in common: the screen and the operator. Systems are counted from 0.
-pub trait Lead {
+pub trait Coordinator {
     /// The next events and questions are those of this system.
     fn turn(&mut self, system: usize);
     /// Asks the operator once for these gates, which may be none. `Answer::Yes` passes all of them, also typed ones.
@@ -49,7 +49,7 @@ pub fn final_change<'p>(plan: &'p Plan, state: &RunState) -> Option<&'p Step> {
 }
 
 /// Runs the plans from their current states. `moved`: a system that an earlier invocation has moved to its end.
-pub fn run_together(engines: Vec<Engine>, moved: Option<String>, lead: &mut dyn Lead) -> Vec<RunResult> {
+pub fn run_together(engines: Vec<Engine>, moved: Option<String>, coordinator: &mut dyn Coordinator) -> Vec<RunResult> {
     let member = |engine| Member {
         invocation: Invocation::new(engine),
         walk: Walk::default(),
@@ -57,7 +57,7 @@ pub fn run_together(engines: Vec<Engine>, moved: Option<String>, lead: &mut dyn 
         is_serving: false,
         result: None,
     };
-    let mut all = Application { members: engines.into_iter().map(member).collect(), moved, lead };
+    let mut all = Application { members: engines.into_iter().map(member).collect(), moved, coordinator };
     if let Err(failure) = all.go_forward() {
         all.end_after(failure);
     }
@@ -66,7 +66,7 @@ pub fn run_together(engines: Vec<Engine>, moved: Option<String>, lead: &mut dyn 
 }
 
 /// Undoes the runs. After one that is not back, the others stay as they are, and have no result.
-pub fn roll_back_together(engines: Vec<Engine>, lead: &mut dyn Lead) -> Vec<Option<RunResult>> {
+pub fn roll_back_together(engines: Vec<Engine>, coordinator: &mut dyn Coordinator) -> Vec<Option<RunResult>> {
     let mut results = vec![None; engines.len()];
     let mut engines = Vec::from_iter(engines.into_iter().enumerate());
     // A failover has stopped the last system first.
@@ -74,7 +74,7 @@ pub fn roll_back_together(engines: Vec<Engine>, lead: &mut dyn Lead) -> Vec<Opti
         engines.reverse();
     }
     for (at, engine) in engines {
-        lead.turn(at);
+        coordinator.turn(at);
         if !results[at].insert(engine.roll_back()).is_back {
             break;
         }
@@ -97,7 +97,7 @@ type Failure = (usize, Halt);
 struct Application<'a, 'l> {
     members: Vec<Member<'a>>,
     moved: Option<String>,
-    lead: &'l mut dyn Lead,
+    coordinator: &'l mut dyn Coordinator,
 }
 
 impl<'a> Application<'a, '_> {
@@ -152,7 +152,7 @@ impl<'a> Application<'a, '_> {
         work: impl FnOnce(&mut Context<'_, 'a>, &mut Walk) -> EngineResult<T>,
     ) -> Result<T, Failure> {
         self.share_with(at);
-        self.lead.turn(at);
+        self.coordinator.turn(at);
         let Member { invocation, walk, .. } = &mut self.members[at];
         work(&mut invocation.context(), walk).map_err(|halt| (at, halt))
     }
@@ -212,7 +212,7 @@ impl<'a> Application<'a, '_> {
         let (questions, gates): (Vec<_>, Vec<_>) = open.into_iter().unzip();
         let mut took = Duration::ZERO;
         let reply = loop {
-            let reply = self.lead.decide(&questions);
+            let reply = self.coordinator.decide(&questions);
             took += reply.took;
             if reply.answer != Answer::Again {
                 break reply;
@@ -273,7 +273,7 @@ impl<'a> Application<'a, '_> {
             self.members[at].result = result.ok();
             let has_own_reason = self.members[at].result.as_ref().is_some_and(|it| it.exit == Exit::Stuck);
             if is_back && at != failed && !has_own_reason {
-                self.lead.follows(at);
+                self.coordinator.follows(at);
             }
             if !is_back {
                 let name = self.members[at].invocation.run.plan.system_name();

@@ -38,7 +38,7 @@ impl System {
     }
 
     /// The same from the parts of a plan.
-    pub(super) fn new(title: String, identity: Option<Identity>, sources: &[SourceFile], nodes: Vec<Node>) -> System {
+    pub fn new(title: String, identity: Option<Identity>, sources: &[SourceFile], nodes: Vec<Node>) -> System {
         let find_source = |kind: &str| {
             let mut source = sources.iter().find(|s| s.what == kind).cloned()?;
             let path = std::path::absolute(&source.path).unwrap_or_else(|_| PathBuf::from(&source.path));

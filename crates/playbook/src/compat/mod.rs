@@ -16,7 +16,7 @@ use crate::playbook::Playbook;
 use crate::site::{AnswersFile, Site};
 use std::collections::BTreeMap;
 
-/// Replaces the digests of a release by today's, where both mean the same changes. Other digests stay.
+/// Adds today's digest to each entry that has the released one for the same changes.
 pub fn update_digests(
     answers: &mut AnswersFile,
     site: &Site,
@@ -38,7 +38,7 @@ pub fn update_digests(
         }
     }
     for entry in answers.digests.iter_mut().map(|(_, entry)| entry).chain(&mut answers.plan) {
-        let updated = entry.split(' ').flat_map(|digest| equivalent.get(digest).cloned().unwrap_or(vec![digest]));
-        entry.value = Vec::from_iter(updated).join(" ");
+        let added = entry.split(' ').filter_map(|digest| equivalent.get(digest)).flatten();
+        entry.value = added.fold(entry.value.clone(), |all, digest| format!("{all} {digest}"));
     }
 }

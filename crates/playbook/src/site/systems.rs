@@ -110,7 +110,7 @@ impl Site {
     }
 
     /// Whether the selected system needs this one on its own node, or the other way round.
-    pub fn is_tied_to(&self, name: &str) -> bool {
+    pub fn is_colocated_with(&self, name: &str) -> bool {
         let needs = |part: Option<&Part>, other: &str| part.is_some_and(|part| part.needs.iter().any(|it| it == other));
         let Some(own) = &self.part else { return false };
         needs(Some(own), name) || needs(self.of_system(name, false).and_then(|site| site.part).as_ref(), &own.name)

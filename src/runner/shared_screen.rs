@@ -2,6 +2,7 @@
 
 use crate::cli::GlobalArgs;
 use crate::console::{color_mode, output_format, verbosity};
+use crate::load::LoadedPlan;
 use crate::prompt::{Answer, AnswerRecord, Prompter, Question};
 use crate::runner::ActiveRun;
 use crate::runner::operator::SharedOperator;
@@ -11,16 +12,17 @@ use crate::ui::questions::application::{Asked, subject};
 use crate::ui::{Emphasis, OutputFormat, QuietWriter, Style, View};
 use hawiz_core::escape::escape_line;
 use hawiz_core::plan::drill::Drill;
-use hawiz_core::plan::{Gate, Plan, Step};
+use hawiz_core::plan::{Gate, Step};
 use hawiz_core::records::event::AnsweredBy;
 use hawiz_core::signal::Interrupts;
-use hawiz_engine::Lead;
+use hawiz_engine::Coordinator;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
 /// On a terminal: what the runs are about.
-pub(crate) fn print_heading(common: &GlobalArgs, plans: &[&Plan], before: &str) {
+pub(crate) fn print_heading(common: &GlobalArgs, plans: &[&LoadedPlan], before: &str) {
+    let plans = &Vec::from_iter(plans.iter().map(|loaded| &loaded.plan));
     if output_format(common) == OutputFormat::Term {
         let style = Style::stderr(color_mode(common), verbosity(common));
         let lines = wrap_indented(&escape_line(&format!("{before}{}", subject(plans))), style.width);
@@ -36,7 +38,7 @@ pub(super) struct SharedScreen {
     notes: Vec<String>,
     /// The system whose progress lines are drawn.
     current: Option<usize>,
-    /// See [`Lead::follows`].
+    /// See [`Coordinator::follows`].
     pub followers: Vec<usize>,
 }
 
@@ -56,7 +58,9 @@ impl SharedScreen {
 
     /// Removes the progress lines.
     pub fn finish(&mut self) {
-        self.current.take().into_iter().for_each(|at| self.screens[at].borrow_mut().views.finish());
+        if let Some(at) = self.current.take() {
+            self.screens[at].borrow_mut().views.finish();
+        }
     }
 
     /// A question for each word that is to be typed, or else a plain one. The first one has the text. There is none for the
@@ -75,7 +79,9 @@ impl SharedScreen {
             let Question::Gate { stage, gate, lines, .. } = question else { continue };
             let plan = asked[*at].plan;
             asked[*at].gates.extend(plan.stages.iter().find(|known| known.id == *stage));
-            words.extend((*gate != Gate::Ask && !words.contains(gate)).then(|| gate.clone()));
+            if *gate != Gate::Ask && !words.contains(gate) {
+                words.push(gate.clone());
+            }
             let lines = Vec::from_iter(lines.iter().map(|line| format!("{}: {line}", self.names[*at])));
             notes.extend(Vec::from_iter(lines.into_iter().filter(|line| !notes.contains(line))));
         }
@@ -86,7 +92,9 @@ impl SharedScreen {
         let last = &operators[operators.len() - 1];
         let text = last.renderer.application(&asked, last.decision.as_ref().map_or(&[], |it| &it.earlier));
         let mut lines = [vec![String::new()], text.short, last.renderer.notes(&notes)].concat();
-        words.extend(words.is_empty().then_some(Gate::Ask));
+        if words.is_empty() {
+            words.push(Gate::Ask);
+        }
         let question = |gate| Question::Gate {
             stage: String::new(),
             gate,
@@ -98,7 +106,7 @@ impl SharedScreen {
     }
 }
 
-impl Lead for SharedScreen {
+impl Coordinator for SharedScreen {
     fn turn(&mut self, system: usize) {
         if self.current != Some(system) {
             self.finish();

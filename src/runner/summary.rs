@@ -74,7 +74,9 @@ fn combine(ends: &[End], moved: Option<&Plan>, run: &str) -> (Event, Exit) {
             (verdict, exit) = (*own, code);
         }
         let is_done = matches!(own, Verdict::Completed | Verdict::Degraded);
-        unfinished.extend((!is_done).then_some(system));
+        if !is_done {
+            unfinished.push(system);
+        }
         whys.extend(why.iter().filter(|_| !follows).map(|why| (system, why)));
         let states = states.iter().filter(|(node, _)| !is_done || Some(node) == plan.target.as_ref());
         nodes.extend(states.map(|(node, state)| (format!("{system} on {node}"), state.clone())));

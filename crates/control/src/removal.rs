@@ -1,0 +1,57 @@
+//! Decides from which nodes `uninstall` may remove hawiz, and in which order.
+//!
+//! Invariant: the active node is the last one, and never loses its boot guard while hawiz could still activate another node.
+
+use crate::Situation;
+use hawiz_core::problem::{Exit, Fatal};
+use hawiz_core::suggestion::{Hint, SuggestedCommand};
+
+/// `all`: the nodes that can be active. `named`: those that leave; empty for all.
+pub fn nodes_in_order(situation: &Situation, all: &[String], named: &[String]) -> Result<Vec<String>, Fatal> {
+    let mut nodes = if named.is_empty() { all } else { named }.to_vec();
+    refuse_if_unsafe(situation, &nodes, all.iter().all(|node| nodes.contains(node)))?;
+    nodes.sort_by_key(|node| (situation.holders().contains(&node.as_str()), node.clone()));
+    nodes.dedup();
+    Ok(nodes)
+}
+
+fn refuse_if_unsafe(situation: &Situation, nodes: &[String], is_whole: bool) -> Result<(), Fatal> {
+    let refuse = |text: String, hint: Hint| Err(Fatal::new(Exit::NotReady, text).hint(hint));
+    let status = || Hint::command("see what helps", SuggestedCommand::Status);
+    let active = situation.holders().first().copied().or(situation.last_active());
+    match active.filter(|active| nodes.iter().any(|node| node == active)) {
+        _ if situation.holders().len() > 1 => refuse("several nodes are active".into(), status()),
+        _ if situation.work.is_moving_elsewhere => {
+            refuse("a run has begun to move the service, and is not finished".into(), status())
+        }
+        Some(node) if !is_whole => refuse(
+            format!("{node} is the active node, and would start beside another one without its boot guard"),
+            Hint::command(
+                "name no node to remove hawiz from all, or first",
+                SuggestedCommand::failover(Some(node), None, false),
+            ),
+        ),
+        // It would be taken for a standby, and never start again.
+        Some(node) if situation.holders().is_empty() => {
+            refuse(format!("{node} was active last, and is not active now"), status())
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::nodes_in_order;
+    use crate::advice::tests::situation;
+
+    #[test]
+    fn the_active_node_is_the_last_and_never_leaves_alone() {
+        let names = |text: &str| Vec::from_iter(text.chars().map(String::from));
+        for (state, named, expected) in
+            [("AS", "", Some("ba")), ("AS", "bb", Some("b")), ("AS", "a", None), ("AA", "", None), ("--", "", None)]
+        {
+            let order = nodes_in_order(&situation(state), &names("ab"), &names(named));
+            assert_eq!(order.ok(), expected.map(names), "{state}, {named}");
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! Decides what `setup all` does: which node becomes active, which runs follow, and which of them need a question of their own.
+//!
+//! Invariant: once hawiz has activated a node, only the operator ends a split brain.
+
+use crate::Situation;
+use crate::situation::Role;
+use hawiz_core::plan::Procedure;
+use hawiz_core::problem::{Exit, Fatal};
+use hawiz_core::suggestion::{Hint, SuggestedCommand};
+use hawiz_playbook::playbook::Playbook;
+
+/// What the run of a procedure on one node would do.
+#[derive(Default)]
+pub struct Preview {
+    pub node: String,
+    pub obstacles: Vec<String>,
+    pub changes: Vec<String>,
+    pub warnings: Vec<String>,
+    /// A check has shown that the node itself needs one of the changes.
+    pub is_needed: bool,
+    /// It would stop something.
+    pub stops: bool,
+    /// A check before its first change has warned.
+    pub is_doubtful: bool,
+}
+
+/// Checks what a procedure would do on each of these nodes.
+pub type Previewer<'a> = &'a dyn Fn(Procedure, &[String]) -> Result<Vec<Preview>, Fatal>;
+
+/// What one system needs.
+pub struct Proposal {
+    pub situation: Situation,
+    /// The one with the service comes first.
+    pub nodes: Vec<String>,
+    /// `setup` or `adopt`.
+    pub procedure: Procedure,
+    pub previews: Vec<Preview>,
+}
+
+/// The runs that follow those of the set-up.
+#[derive(Debug, PartialEq)]
+pub struct RoleChanges {
+    pub deactivate: Vec<String>,
+    pub activate: bool,
+    pub make_standby: Vec<String>,
+}
+
+impl Proposal {
+    pub fn new(
+        situation: Situation,
+        playbook: &Playbook,
+        mut nodes: Vec<String>,
+        preview: Previewer,
+    ) -> Result<Proposal, Fatal> {
+        if situation.work.is_in_progress() || situation.work.is_moving_elsewhere {
+            let hint = Hint::command("see what it needs", SuggestedCommand::Status);
+            return Err(
+                Fatal::new(Exit::NotReady, "a run has begun to move the service, and is not finished").hint(hint)
+            );
+        }
+        let holder = situation.only_holder();
+        nodes.sort_by_key(|node| Some(node.as_str()) != holder);
+        // A site that was built by hand needs no `setup` that would stop it.
+        if holder.is_some() && playbook.has_shipped(Procedure::Adopt) {
+            let previews = preview(Procedure::Adopt, &nodes)?;
+            if previews[0].obstacles.is_empty() {
+                return Ok(Proposal { situation, nodes, procedure: Procedure::Adopt, previews });
+            }
+        }
+        Ok(Proposal { situation, procedure: Procedure::Setup, previews: preview(Procedure::Setup, &nodes)?, nodes })
+    }
+
+    pub fn is_blocked(&self) -> bool {
+        self.previews.iter().any(|preview| !preview.obstacles.is_empty())
+    }
+
+    /// The node that is to be active: its own, else that of another system. `chosen`: those of the systems before it.
+    /// `None` if only the operator knows which node has the data.
+    pub fn active_node<'a>(&'a self, chosen: &'a [String], all: &'a [Proposal]) -> Option<&'a str> {
+        let known = |proposal: &'a Proposal| proposal.situation.only_holder().or(proposal.situation.last_active());
+        let mut of_others = chosen.iter().map(String::as_str).chain(all.iter().filter_map(known));
+        known(self).or_else(|| of_others.find(|node| self.nodes.iter().any(|own| own == node)))
+    }
+
+    /// The one question does not cover a run that disturbs the active node.
+    pub fn needs_own_question(&self, node: &str, active: &str) -> bool {
+        node == active && self.previews.iter().any(|it| it.node == node && (it.stops || it.is_doubtful))
+    }
+
+    pub fn role_changes(&self, active: &str, preview: Previewer) -> Result<RoleChanges, Fatal> {
+        let situation = &self.situation;
+        let mut make_standby = owned(situation.with_role(|role| *role != Role::Standby && situation.is_replicated));
+        make_standby.extend(situation.standbys_with_wrong_upstream(preview)?);
+        make_standby.retain(|node| node != active);
+        Ok(RoleChanges {
+            deactivate: self.to_deactivate(active, situation),
+            activate: situation.needs_activation(active),
+            make_standby,
+        })
+    }
+
+    /// Before the first activation each node may count as active, for example if a package has made its database on each one.
+    pub fn to_deactivate(&self, active: &str, now: &Situation) -> Vec<String> {
+        let mut nodes = if self.situation.last_active().is_none() { self.situation.holders() } else { Vec::new() };
+        nodes.retain(|node| *node != active && now.holders().contains(node));
+        owned(nodes)
+    }
+
+    /// Whether the active node was chosen only because its server ran. It may be a new one, and the data on a node that is down.
+    pub fn is_guess(&self) -> bool {
+        self.situation.last_active().is_none() && self.situation.only_holder().is_some()
+    }
+
+    /// The standbys whose server was down. Their settings are known only after the set-up.
+    pub fn started_servers(&self, active: &str) -> Vec<String> {
+        let mut nodes = self.situation.with_role(|role| !matches!(role, Role::Active | Role::Standby));
+        nodes.retain(|node| *node != active);
+        owned(nodes)
+    }
+}
+
+/// The repairs to offer, that of the first node last. `keeper` is asked which node stays, if each could be the one that stops.
+pub fn repairs(
+    nodes: &[String],
+    active: Option<&str>,
+    preview: Previewer,
+    keeper: impl FnOnce() -> Result<Option<String>, Fatal>,
+) -> Result<Vec<Preview>, Fatal> {
+    let mut previews = preview(Procedure::SetupServer, nodes)?;
+    previews.retain(|preview| preview.obstacles.is_empty() && !preview.changes.is_empty());
+    previews.reverse();
+    if active.is_none() && previews.len() == nodes.len() && previews.iter().all(|preview| preview.stops) {
+        let stays = keeper()?;
+        previews.retain(|preview| stays.as_ref().is_some_and(|node| *node != preview.node));
+    }
+    Ok(previews)
+}
+
+/// Takes the next run from [`Situation::ways_to_standbys`]: a node's first procedure without an obstacle, or else its last one.
+pub fn next_standby_run(
+    ways: &mut Vec<(String, Procedure)>,
+    preview: Previewer,
+) -> Result<Option<(String, Procedure)>, Fatal> {
+    while !ways.is_empty() {
+        let (node, procedure) = ways.remove(0);
+        let is_last = ways.iter().all(|(other, _)| *other != node);
+        if is_last || preview(procedure.clone(), std::slice::from_ref(&node))?[0].obstacles.is_empty() {
+            ways.retain(|(other, _)| *other != node);
+            return Ok(Some((node, procedure)));
+        }
+    }
+    Ok(None)
+}
+
+fn owned(nodes: Vec<&str>) -> Vec<String> {
+    nodes.into_iter().map(String::from).collect()
+}
+
+impl Situation {
+    pub fn only_holder(&self) -> Option<&str> {
+        if let [only] = self.holders()[..] { Some(only) } else { None }
+    }
+
+    pub fn standbys(&self) -> Vec<&str> {
+        self.with_role(|role| *role == Role::Standby)
+    }
+
+    /// The boot guard gives a node its service back only if the record names it.
+    pub fn needs_activation(&self, active: &str) -> bool {
+        self.active_node() != Some(active) || self.last_active() != Some(active)
+    }
+
+    /// A standby may replicate from a node's own address, and must follow the one that moves.
+    fn standbys_with_wrong_upstream(&self, preview: Previewer) -> Result<Vec<String>, Fatal> {
+        let previews = preview(Procedure::Rejoin, &owned(self.standbys()))?;
+        Ok(previews.into_iter().filter(|preview| preview.is_needed).map(|preview| preview.node).collect())
+    }
+
+    /// Each node that is no proper standby, with each procedure that may make it one.
+    pub fn ways_to_standbys(&self, preview: Previewer) -> Result<Vec<(String, Procedure)>, Fatal> {
+        let mut ways = Vec::from_iter(
+            self.standbys_with_wrong_upstream(preview)?.into_iter().map(|node| (node, Procedure::Rejoin)),
+        );
+        for advice in self.advice_for_standbys() {
+            if let SuggestedCommand::Run { procedure, node, .. } = advice.command {
+                ways.push((node, procedure));
+            }
+        }
+        Ok(ways)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::advice::tests::situation;
+
+    /// `rejoin` has an obstacle on each node.
+    fn preview(procedure: Procedure, nodes: &[String]) -> Result<Vec<Preview>, Fatal> {
+        let obstacles = Vec::from_iter((procedure == Procedure::Rejoin).then(String::new));
+        Ok(nodes
+            .iter()
+            .map(|node| Preview { node: node.clone(), obstacles: obstacles.clone(), ..Preview::default() })
+            .collect())
+    }
+
+    fn proposal(state: &str, has_record: bool) -> Proposal {
+        let mut situation = situation(state);
+        situation.record.take_if(|_| !has_record);
+        Proposal::new(situation, &Playbook::default(), owned(vec!["a", "b"]), &preview).unwrap()
+    }
+
+    #[test]
+    fn the_active_node_is_the_holder_the_last_one_or_that_of_another_system() {
+        let other = [proposal("-A", false)];
+        assert_eq!(proposal("A-", false).active_node(&[], &other), Some("a"));
+        assert_eq!(proposal("--", true).active_node(&[], &other), Some("a"));
+        assert_eq!(proposal("AA", false).active_node(&[], &other), Some("b"));
+        assert_eq!(proposal("AA", false).active_node(&["c".into()], &[]), None);
+    }
+
+    #[test]
+    fn a_second_holder_is_deactivated_only_before_the_first_activation() {
+        assert_eq!(proposal("AA", false).to_deactivate("a", &situation("AA")), ["b"]);
+        assert_eq!(proposal("AA", false).to_deactivate("a", &situation("AS")), [""; 0]);
+        assert_eq!(proposal("AA", true).to_deactivate("a", &situation("AA")), [""; 0]);
+    }
+
+    #[test]
+    fn a_standby_is_cloned_if_it_cannot_rejoin() {
+        let mut ways = situation("AN clone").ways_to_standbys(&preview).unwrap();
+        assert_eq!(next_standby_run(&mut ways, &preview).unwrap(), Some(("b".into(), Procedure::Clone)));
+        assert_eq!(ways, []);
+    }
+}
