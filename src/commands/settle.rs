@@ -1,7 +1,7 @@
 //! `hawiz settle`: finishes what earlier runs could not.
 //!
 //! A fenced node comes back with its services enabled and its data mounted, perhaps days later. The
-//! system record on the nodes keeps such debts.
+//! system record on the nodes keeps such pending clean-ups.
 //!
 //! [`hawiz_control::clean_up`] decides what is done about each.
 
@@ -20,14 +20,14 @@ use crate::ui::Style;
 use anyhow::Context;
 use hawiz_control::Situation;
 use hawiz_control::application::in_order;
-use hawiz_control::clean_up::{self, CleanUp, Closing};
+use hawiz_control::clean_up::{self, Closing, Remedy};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::application::whole_run;
 use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::Actor;
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::records::system_record::{Debt, DebtKind};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_journal::journal::Journal;
 use hawiz_nodes::session::Fleet;
@@ -55,13 +55,14 @@ fn deactivate_jointly(
     let (mut run, mut args) = (RunPlan::default(), RunArgs { answer: answer.clone(), ..RunArgs::default() });
     for system in systems {
         let (situation, files) = (situation::present(system)?, system.files()?);
-        let is_selected =
-            |debt: &&Debt| debt.owes == DebtKind::Deactivation && node.is_none_or(|node| debt.node == node);
-        if let Some(debt) = situation.work.debts.iter().find(is_selected)
-            && let CleanUp::Run(procedure) = situation.clean_up(debt)
+        let is_selected = |clean_up: &&PendingCleanUp| {
+            clean_up.owes == CleanUpKind::Deactivation && node.is_none_or(|node| clean_up.node == node)
+        };
+        if let Some(clean_up) = situation.work.clean_ups.iter().find(is_selected)
+            && let Remedy::Run(procedure) = situation.remedy(clean_up)
         {
-            let loaded = files.load_plan(procedure, Some(debt.node.clone()), None)?;
-            args.comment = Some(format!("pending clean-up of run {}", whole_run(&debt.run)));
+            let loaded = files.load_plan(procedure, Some(clean_up.node.clone()), None)?;
+            args.comment = Some(format!("pending clean-up of run {}", whole_run(&clean_up.run)));
             run.systems.push(SystemPlan { files, loaded, fleet: None });
         }
     }
@@ -87,62 +88,63 @@ fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Opti
         let text = "several nodes of this system may be active, so no clean-up is ever pending";
         return Err(Fatal::new(Exit::Usage, text));
     }
-    let mut debts = load_debts(&loaded, &reachable, fleet)?;
-    let place = node.filter(|_| !debts.is_empty()).map(|node| format!(" on {node}")).unwrap_or_default();
-    debts.retain(|debt| node.is_none_or(|node| debt.node == *node));
-    if debts.is_empty() {
-        // A node that has left the site may still have debts.
+    let mut clean_ups = load_clean_ups(&loaded, &reachable, fleet)?;
+    let place = node.filter(|_| !clean_ups.is_empty()).map(|node| format!(" on {node}")).unwrap_or_default();
+    clean_ups.retain(|clean_up| node.is_none_or(|node| clean_up.node == *node));
+    if clean_ups.is_empty() {
+        // A node that has left the site may still have pending clean-ups.
         node.map_or(Ok(()), |node| check_node_exists(&loaded.plan, node))?;
         print(&format!("no clean-up is pending{place}\n"));
         return Ok(Exit::Ok);
     }
     // On a terminal, the run that deactivates a node names its clean-up.
-    let is_named_later =
-        |debt: &&Debt| is_interactive() && debt.owes == DebtKind::Deactivation && reachable.contains(&debt.node);
-    for debt in debts.iter().filter(|debt| !is_named_later(debt)) {
-        let text = format!("pending clean-up: {}", debt.describe());
+    let is_named_later = |clean_up: &&PendingCleanUp| {
+        is_interactive() && clean_up.owes == CleanUpKind::Deactivation && reachable.contains(&clean_up.node)
+    };
+    for clean_up in clean_ups.iter().filter(|clean_up| !is_named_later(clean_up)) {
+        let text = format!("pending clean-up: {}", clean_up.describe());
         // Without a terminal, stdout may become the answers file of a run.
         if is_interactive() { print_wrapped(&text) } else { warn(&text) }
     }
-    debts.sort_by_key(|debt| debt.owes != DebtKind::Deactivation);
+    clean_ups.sort_by_key(|clean_up| clean_up.owes != CleanUpKind::Deactivation);
     let files = system.files()?.without_answers();
     let (mut worst, mut to_close) = (Exit::Ok, Vec::new());
-    for debt in debts {
+    for clean_up in clean_ups {
         // The clean-up before it may have changed the situation, or have ended this one too.
         let situation = &situation::present(system)?;
-        if !situation.work.debts.contains(&debt) {
+        if !situation.work.clean_ups.contains(&clean_up) {
             continue;
         }
-        let comment = Some(format!("pending clean-up of run {}", debt.run));
+        let comment = Some(format!("pending clean-up of run {}", clean_up.run));
         let args = RunArgs { answer: answer.clone(), comment, ..RunArgs::default() };
-        let is_back = reason.is_none() && reachable.contains(&debt.node);
+        let is_back = reason.is_none() && reachable.contains(&clean_up.node);
         if let Some(active) =
-            situation.active_node().filter(|active| is_back && clean_up::is_missed_by_router(&files, &debt, active))
+            situation.active_node().filter(|active| is_back && clean_up::is_missed_by_router(&files, &clean_up, active))
         {
             worst = worst.most_severe(run_on(system, &Procedure::Activate, Some(active), &args)?);
             continue;
         }
-        let exit = match (situation.clean_up(&debt), reason) {
-            (CleanUp::Run(procedure), _) => run_on(system, &procedure, Some(&debt.node), &args)?,
-            (CleanUp::Obstacle(text), _) => {
+        let exit = match (situation.remedy(&clean_up), reason) {
+            (Remedy::Run(procedure), _) => run_on(system, &procedure, Some(&clean_up.node), &args)?,
+            (Remedy::Obstacle(text), _) => {
                 print_wrapped(&text);
                 Exit::NotReady
             }
-            (CleanUp::Close(reason), _) | (CleanUp::Step, Some(reason)) => {
+            (Remedy::Close(reason), _) | (Remedy::Step, Some(reason)) => {
                 confirm_in_wizard(common, &format!("Record that this is settled: {reason}"))?;
-                to_close.push((debt, reason.to_string()));
+                to_close.push((clean_up, reason.to_string()));
                 continue;
             }
-            (CleanUp::Step, None) => match undo_of(system, &debt, situation)? {
+            (Remedy::Step, None) => match undo_of(system, &clean_up, situation)? {
                 Some(loaded) => {
                     RunPlan::from(SystemPlan { files: files.clone(), loaded, fleet: None }).carry_out(common, &args)?
                 }
                 None => {
-                    let reason = ask_how_settled(common, &debt)?;
+                    let reason = ask_how_settled(common, &clean_up)?;
                     let exit = if reason.is_some() { Exit::Ok } else { Exit::Declined };
                     match reason {
-                        Some(reason) => to_close.push((debt, reason)),
-                        None => print_wrapped(&format!("remains pending: {}", debt.describe())),
+                        Some(reason) => to_close.push((clean_up, reason)),
+                        None => print_wrapped(&format!("remains pending: {}", clean_up.describe())),
                     }
                     exit
                 }
@@ -150,7 +152,7 @@ fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Opti
         };
         worst = worst.most_severe(exit);
     }
-    close_debts(common, &loaded, &to_close)?;
+    close_clean_ups(common, &loaded, &to_close)?;
     Ok(worst)
 }
 
@@ -164,27 +166,28 @@ fn confirm_in_wizard(common: &GlobalArgs, change: &str) -> Result<(), Fatal> {
 }
 
 /// The plan that undoes a temporary change, from the journal of its run or from a replica.
-fn undo_of(system: &System, debt: &Debt, situation: &Situation) -> Result<Option<LoadedPlan>, Fatal> {
-    if situation.work.run.as_ref().is_some_and(|run| run.id == debt.run && run.holder.is_some()) {
+fn undo_of(system: &System, clean_up: &PendingCleanUp, situation: &Situation) -> Result<Option<LoadedPlan>, Fatal> {
+    if situation.work.run.as_ref().is_some_and(|run| run.id == clean_up.run && run.holder.is_some()) {
         return Err(Fatal::new(
             Exit::Locked,
-            format!("run {} is in progress, and undoes its temporary changes itself", debt.run),
+            format!("run {} is in progress, and undoes its temporary changes itself", clean_up.run),
         ));
     }
     let (common, loaded) = (&system.common, status_plan(system)?);
-    let own = Journal::load_verified(&common.state_dir()?, &debt.run).ok();
+    let own = Journal::load_verified(&common.state_dir()?, &clean_up.run).ok();
     let mut fleet = read_only_fleet(common, &loaded)?;
     let stored = match (own, greet(&loaded.plan, &mut fleet)) {
         (Some(own), _) => Some(own),
-        (None, reachable) => newest_replica(&debt.run, &reachable, &mut fleet).and_then(|mut replica| {
-            takeover::make_safe(system, &mut replica.plan, &debt.run).ok().map(|()| (replica.plan, replica.records))
+        (None, reachable) => newest_replica(&clean_up.run, &reachable, &mut fleet).and_then(|mut replica| {
+            takeover::make_safe(system, &mut replica.plan, &clean_up.run).ok().map(|()| (replica.plan, replica.records))
         }),
     };
-    let plan = stored.and_then(|(plan, records)| clean_up::undo_plan(&plan, &RunState::from_records(&records), debt));
+    let plan =
+        stored.and_then(|(plan, records)| clean_up::undo_plan(&plan, &RunState::from_records(&records), clean_up));
     Ok(plan.map(|plan| LoadedPlan { plan, ..loaded }))
 }
 
-/// `--close NODE`: closes the debts of a node that has left the site. The record keeps who closed them,
+/// `--close NODE`: closes the pending clean-ups of a node that has left the site. The record keeps who closed them,
 /// when and why.
 pub(super) fn close(site: &LoadedSite, node: &str, reason: &str) -> CommandResult {
     each_system(&site.on(None)?, true, |system| close_in(system, node, reason))
@@ -206,13 +209,16 @@ fn close_in(system: &System, node: &str, reason: &str) -> CommandResult {
         )));
     }
     let mut fleet = read_only_fleet(common, &loaded)?;
-    let debts = load_debts(&loaded, &greet(&loaded.plan, &mut fleet), fleet)?;
-    let debts: Vec<_> =
-        debts.into_iter().filter(|debt| debt.node == node).map(|debt| (debt, reason.to_string())).collect();
-    if debts.is_empty() {
+    let clean_ups = load_clean_ups(&loaded, &greet(&loaded.plan, &mut fleet), fleet)?;
+    let clean_ups: Vec<_> = clean_ups
+        .into_iter()
+        .filter(|clean_up| clean_up.node == node)
+        .map(|clean_up| (clean_up, reason.to_string()))
+        .collect();
+    if clean_ups.is_empty() {
         print(&format!("no clean-up is pending on {node}\n"));
     }
-    close_debts(common, &loaded, &debts).map(|()| Exit::Ok)
+    close_clean_ups(common, &loaded, &clean_ups).map(|()| Exit::Ok)
 }
 
 fn check_node_exists(plan: &Plan, node: &str) -> Result<(), Fatal> {
@@ -250,21 +256,29 @@ fn remove_sandboxes<'n>(
     Ok(!nodes.is_empty())
 }
 
-/// The debts in the newest system record.
-fn load_debts(loaded: &LoadedPlan, reachable: &[String], mut fleet: Fleet<LoginPrompter>) -> Result<Vec<Debt>, Fatal> {
+/// The pending clean-ups in the newest system record.
+fn load_clean_ups(
+    loaded: &LoadedPlan,
+    reachable: &[String],
+    mut fleet: Fleet<LoginPrompter>,
+) -> Result<Vec<PendingCleanUp>, Fatal> {
     if reachable.is_empty() {
         return Err(Fatal::new(Exit::NotReady, "no node can be reached, and only the nodes record pending clean-ups")
             .hint(Hint::command("see why", SuggestedCommand::Nodes)));
     }
-    let debts =
-        readiness::nodes(&mut fleet).record(&loaded.plan, reachable).map(|record| record.debts).unwrap_or_default();
-    for node in loaded.plan.nodes.iter().filter(|node| debts.is_empty() && !reachable.contains(&node.name)) {
+    let clean_ups =
+        readiness::nodes(&mut fleet).record(&loaded.plan, reachable).map(|record| record.clean_ups).unwrap_or_default();
+    for node in loaded.plan.nodes.iter().filter(|node| clean_ups.is_empty() && !reachable.contains(&node.name)) {
         print_wrapped(&format!("{} cannot be reached, and may have a newer record. By the others:", node.name));
     }
-    Ok(debts)
+    Ok(clean_ups)
 }
 
-fn close_debts(common: &GlobalArgs, loaded: &LoadedPlan, settled: &[(Debt, String)]) -> Result<(), Fatal> {
+fn close_clean_ups(
+    common: &GlobalArgs,
+    loaded: &LoadedPlan,
+    settled: &[(PendingCleanUp, String)],
+) -> Result<(), Fatal> {
     if settled.is_empty() {
         return Ok(());
     }
@@ -274,16 +288,16 @@ fn close_debts(common: &GlobalArgs, loaded: &LoadedPlan, settled: &[(Debt, Strin
         (Actor::current().to_string(), chrono::Utc::now().to_rfc3339_opts(chrono::SecondsFormat::Secs, true));
     let by = Closing { actor: &actor, at: &at, note: &mut |text| print(&format!("{text}\n")) };
     clean_up::close(&loaded.plan, &reachable, settled, &mut readiness::nodes(&mut fleet), by)?;
-    settled.iter().for_each(|(debt, reason)| print_wrapped(&format!("settled: {}: {reason}", debt.describe())));
+    settled.iter().for_each(|(clean_up, reason)| print_wrapped(&format!("settled: {}: {reason}", clean_up.describe())));
     Ok(())
 }
 
 /// Asks how an open step was settled. Returns `None` if it stays owed.
-fn ask_how_settled(common: &GlobalArgs, debt: &Debt) -> Result<Option<String>, Fatal> {
+fn ask_how_settled(common: &GlobalArgs, clean_up: &PendingCleanUp) -> Result<Option<String>, Fatal> {
     if !is_interactive() {
         let text = format!(
             "the clean-up of a step is pending, and there is no terminal to ask how it was settled: {}",
-            debt.describe()
+            clean_up.describe()
         );
         return Err(Fatal::new(Exit::NotReady, text).hint("say it with --reason TEXT"));
     }
@@ -291,7 +305,7 @@ fn ask_how_settled(common: &GlobalArgs, debt: &Debt) -> Result<Option<String>, F
     let mut terminal = Terminal::new(None, Box::new(|| None), colours)
         .context("cannot ask on this terminal")
         .map_err(ends_with(Exit::Internal))?;
-    let prompt = format!("{}; how was it settled? In a few words; Esc: it remains pending", debt.describe());
+    let prompt = format!("{}; how was it settled? In a few words; Esc: it remains pending", clean_up.describe());
     let question = Question::Input { name: "reason".into(), prompt, choices: Vec::new() };
     loop {
         match terminal.ask(&question).answer {

@@ -232,9 +232,10 @@ pub fn describe_event(event: &Event) -> (LogLevel, String, Option<&'static str>)
             let why = why(outcome).map(|w| format!(": {w}{}", quote_output(tail))).unwrap_or_default();
             (level(outcome), format!("undo of {title} on {node} ({step}){why}"), Some(word(outcome)))
         }
-        Event::Owed { debts } => {
-            let debts: Vec<String> = debts.iter().map(hawiz_core::records::system_record::Debt::describe).collect();
-            (Warning, format!("pending clean-up of earlier runs: {}", debts.join("; ")), None)
+        Event::Owed { clean_ups } => {
+            let clean_ups: Vec<String> =
+                clean_ups.iter().map(hawiz_core::records::system_record::PendingCleanUp::describe).collect();
+            (Warning, format!("pending clean-up of earlier runs: {}", clean_ups.join("; ")), None)
         }
         Event::Registered { register, nodes, missed } => {
             let missed: String = missed.iter().map(|(node, why)| format!("; not on {node}: {why}")).collect();

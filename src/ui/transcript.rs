@@ -286,17 +286,17 @@ impl Transcript {
             Event::WentUnplanned { node, why } => {
                 self.note(Emphasis::Bad, "!", &format!("Unplanned from here on: {node} is treated as lost ({why})"))
             }
-            Event::Owed { debts } => {
-                let debts = Vec::from_iter(
-                    debts.iter().filter(|debt| !self.fold.as_ref().is_some_and(|fold| fold.settles(debt))),
+            Event::Owed { clean_ups } => {
+                let clean_ups = Vec::from_iter(
+                    clean_ups.iter().filter(|clean_up| !self.fold.as_ref().is_some_and(|fold| fold.settles(clean_up))),
                 );
-                if debts.is_empty() {
+                if clean_ups.is_empty() {
                     return Vec::new();
                 }
                 let mut out =
                     self.note(Emphasis::Doubt, "!", "Pending clean-up of earlier runs (to finish it: `hawiz settle`):");
-                for debt in debts {
-                    let text = format!("    {}", harmless(&debt.describe()));
+                for clean_up in clean_ups {
+                    let text = format!("    {}", harmless(&clean_up.describe()));
                     out.extend(self.paint(Emphasis::Doubt, wrap_indented(&text, width)));
                 }
                 out

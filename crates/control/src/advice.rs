@@ -7,7 +7,7 @@ use crate::Situation;
 use crate::situation::{Node, Role, WaysOn};
 use crate::state::SystemState;
 use hawiz_core::plan::{Procedure, Reach};
-use hawiz_core::records::system_record::DebtKind;
+use hawiz_core::records::system_record::CleanUpKind;
 use hawiz_core::suggestion::{SuggestedCommand as Command, if_off};
 
 /// With more inactive nodes the operator chooses one.
@@ -70,14 +70,15 @@ impl Situation {
         if matches!(state, SystemState::Unknown | SystemState::PeerUnknown) || !self.unknown().is_empty() {
             all.push(advice("See why", Command::Nodes));
         }
-        if work.debts.iter().any(|debt| self.rejoins_before(debt).is_none()) {
+        if work.clean_ups.iter().any(|clean_up| self.rejoins_before(clean_up).is_none()) {
             let purpose =
                 if self.nodes.iter().any(|node| node.is_silent) { "When the node is back" } else { "Finish it" };
             all.push(advice(purpose, Command::Settle));
         }
         // `settle` does the same.
-        let is_owed =
-            |node: &str| work.debts.iter().any(|debt| debt.node == node && debt.owes == DebtKind::Deactivation);
+        let is_owed = |node: &str| {
+            work.clean_ups.iter().any(|clean_up| clean_up.node == node && clean_up.owes == CleanUpKind::Deactivation)
+        };
         let is_settled = |advice: &Advice| matches!(&advice.command, Command::Run { procedure: Procedure::Rejoin, node, .. } if is_owed(node));
         all.extend(self.advice_for_standbys().into_iter().filter(|advice| !is_settled(advice)));
         if let Some(node) = self.unrecorded_active_node().filter(|_| all.is_empty()) {
@@ -305,7 +306,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::situation::{HeldLock, OwnRun};
     use hawiz_core::plan::{LookAnswer, ServiceAnswer};
-    use hawiz_core::records::system_record::{Debt, SystemRecord};
+    use hawiz_core::records::system_record::{PendingCleanUp, SystemRecord};
 
     /// The roles of `a` and `b` as letters, then words for the rest. The record names `a`.
     pub(crate) fn situation(text: &str) -> Situation {
@@ -334,9 +335,9 @@ pub(crate) mod tests {
             ..Situation::default()
         };
         let run = |ways_on, holder| Some(OwnRun { id: "R".into(), ways_on, holder, ..OwnRun::default() });
-        let debt = Debt {
+        let clean_up = PendingCleanUp {
             node: "b".into(),
-            owes: DebtKind::Deactivation,
+            owes: CleanUpKind::Deactivation,
             run: "R".into(),
             why: String::new(),
             is_temporary: false,
@@ -357,7 +358,7 @@ pub(crate) mod tests {
                 "own-lock" => it.work.locks.push(HeldLock { node: "b".into(), is_own: true, ..HeldLock::default() }),
                 "to-a" => it.work.run.as_mut().expect("it has a run").moves_to = Some("a".into()),
                 "stopped" => it.work.stopped = Some(("R".into(), "b".into())),
-                "debt" => it.work.debts.push(debt.clone()),
+                "debt" => it.work.clean_ups.push(clean_up.clone()),
                 "down" => it.service = Some(ServiceAnswer { reach: Reach::No, evidence: String::new() }),
                 "whole" => it.lacks_nothing = true,
                 "unreadable" => it.is_unreadable = true,

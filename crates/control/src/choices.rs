@@ -177,7 +177,9 @@ impl Situation {
     fn possible_advice(&self) -> Vec<Advice> {
         let is_silent = |name: &String| self.nodes.iter().any(|node| node.name == *name && node.is_silent);
         let mut all = self.advice();
-        all.retain(|it| it.command != Command::Settle || !self.work.debts.iter().all(|debt| is_silent(&debt.node)));
+        all.retain(|it| {
+            it.command != Command::Settle || !self.work.clean_ups.iter().all(|clean_up| is_silent(&clean_up.node))
+        });
         // A command that can restore the redundancy is better than one that explains.
         all.sort_by_key(|advice| advice.command == Command::Nodes);
         // An activation removes no alarm.

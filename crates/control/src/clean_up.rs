@@ -10,12 +10,12 @@ use hawiz_core::node_client::{LockResult, NodeClient, closed};
 use hawiz_core::plan::{self, Change, Gate, Location, Look, OnFailure, Plan, Procedure, Stage, Step, StepKind, Undo};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::records::system_record::{Debt, DebtKind};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 use hawiz_core::shell::{BEFORE_VAR, ShellCommand, Word, quote_text};
 use hawiz_core::suggestion::SuggestedCommand;
 
 #[derive(Debug, PartialEq)]
-pub enum CleanUp {
+pub enum Remedy {
     /// This procedure on the node ends it.
     Run(Procedure),
     /// Nothing is left to do, for this reason.
@@ -27,51 +27,51 @@ pub enum CleanUp {
 }
 
 impl Situation {
-    pub fn clean_up(&self, debt: &Debt) -> CleanUp {
-        let name = &debt.node;
-        if debt.owes != DebtKind::Deactivation {
+    pub fn remedy(&self, clean_up: &PendingCleanUp) -> Remedy {
+        let name = &clean_up.node;
+        if clean_up.owes != CleanUpKind::Deactivation {
             // An undo is a run of its own, after which the one that brings the service back could not be continued.
-            let is_down = debt.is_temporary && self.is_exclusive() && self.active_node().is_none();
+            let is_down = clean_up.is_temporary && self.is_exclusive() && self.active_node().is_none();
             return match self.work.run.as_ref().filter(|run| is_down && run.ways_on != WaysOn::NewRun) {
-                Some(run) => CleanUp::Obstacle(format!(
+                Some(run) => Remedy::Obstacle(format!(
                     "a temporary change on {name} stays until a node is active. First:  {}",
                     SuggestedCommand::resume(&run.id)
                 )),
-                None => CleanUp::Step,
+                None => Remedy::Step,
             };
         }
         let Some(node) = self.nodes.iter().find(|node| node.name == *name) else {
             let close = SuggestedCommand::Other(format!("settle --close {} --reason TEXT", quote_text(name)));
-            return CleanUp::Obstacle(format!("{name} is no longer in the site file; to close this:  {close}"));
+            return Remedy::Obstacle(format!("{name} is no longer in the site file; to close this:  {close}"));
         };
         // The other node may have failed since, or the record was written without knowing this node's last activation.
         let has_successor =
             self.record.as_ref().and_then(|record| record.active.as_ref()).is_some_and(|last| last != name);
         match node.role {
-            Role::Standby => CleanUp::Close("it is a standby now"),
+            Role::Standby => Remedy::Close("it is a standby now"),
             _ if node.is_silent => {
-                CleanUp::Obstacle(format!("{name} cannot be reached: its deactivation remains pending"))
+                Remedy::Obstacle(format!("{name} cannot be reached: its deactivation remains pending"))
             }
-            _ if has_successor && self.holders() == [name] => CleanUp::Obstacle(format!(
+            _ if has_successor && self.holders() == [name] => Remedy::Obstacle(format!(
                 "{name} is not deactivated: it is the only active node, although the record says that another one took over; \
                  to deactivate it all the same:  {}",
                 SuggestedCommand::deactivate(name, self.system.as_deref())
             )),
             // The operator has kept it at the end of a split brain. An activation checks it, and records that.
-            _ if self.holders() == [name] => match self.rejoins_before(debt) {
-                Some(first) => CleanUp::Obstacle(format!("{name} is the only active node. First:  {}", first.command)),
-                None => CleanUp::Run(Procedure::Activate),
+            _ if self.holders() == [name] => match self.rejoins_before(clean_up) {
+                Some(first) => Remedy::Obstacle(format!("{name} is the only active node. First:  {}", first.command)),
+                None => Remedy::Run(Procedure::Activate),
             },
             // That makes the node useful again.
-            _ if self.is_replicated => CleanUp::Run(Procedure::Rejoin),
-            _ => CleanUp::Run(Procedure::Deactivate),
+            _ if self.is_replicated => Remedy::Run(Procedure::Rejoin),
+            _ => Remedy::Run(Procedure::Deactivate),
         }
     }
 
     /// What must come before the clean-up of the only active node. Its activation would find newer data on the node that
     /// was given up, until that one is a standby.
-    pub(crate) fn rejoins_before(&self, debt: &Debt) -> Option<Advice> {
-        if debt.owes != DebtKind::Deactivation || self.holders() != [&debt.node] {
+    pub(crate) fn rejoins_before(&self, clean_up: &PendingCleanUp) -> Option<Advice> {
+        if clean_up.owes != CleanUpKind::Deactivation || self.holders() != [&clean_up.node] {
             return None;
         }
         self.advice_for_standbys().into_iter().find(|advice| matches!(advice.command, SuggestedCommand::Run { .. }))
@@ -79,16 +79,18 @@ impl Situation {
 }
 
 /// Whether it is a step of the activation on a node that cannot be active itself. Another activation then makes it.
-pub fn is_missed_by_router(files: &dyn Plans, debt: &Debt, active: &str) -> bool {
-    let DebtKind::Step(instance) = &debt.owes else { return false };
+pub fn is_missed_by_router(files: &dyn Plans, clean_up: &PendingCleanUp, active: &str) -> bool {
+    let CleanUpKind::Step(instance) = &clean_up.owes else { return false };
     files.plan(Procedure::Activate, Some(active.into())).is_ok_and(|plan| {
-        !debt.is_temporary && !plan.all.contains(&debt.node) && plan.steps().any(|step| step.instance == *instance)
+        !clean_up.is_temporary
+            && !plan.all.contains(&clean_up.node)
+            && plan.steps().any(|step| step.instance == *instance)
     })
 }
 
-/// The plan that undoes a temporary change which a run has left. `None` for any other debt, and if the undo is no command.
-pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
-    let DebtKind::Step(instance) = &debt.owes else { return None };
+/// The plan that undoes a temporary change which a run has left. `None` for any other pending clean-up, and if the undo is no command.
+pub fn undo_plan(first: &Plan, state: &RunState, clean_up: &PendingCleanUp) -> Option<Plan> {
+    let CleanUpKind::Step(instance) = &clean_up.owes else { return None };
     let plans = [first.in_force(state.unplanned.is_some()), first];
     let (plan, step) =
         plans.into_iter().find_map(|plan| Some((plan, plan.steps().find(|s| s.instance == *instance)?)))?;
@@ -114,7 +116,7 @@ pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
     let title = format!("Undo `{}`", step.title.render_with(|key| plan.value(&state.values, key)));
     let step = Step {
         title: Word::literal(title.as_str()),
-        place: if debt.node == "here" { Location::Here } else { Location::Node(debt.node.clone()) },
+        place: if clean_up.node == "here" { Location::Here } else { Location::Node(clean_up.node.clone()) },
         what: StepKind::Change(Box::new(change)),
         on_failure: OnFailure::Stop,
         when: None,
@@ -128,7 +130,7 @@ pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
         ..step.clone()
     };
     let stage =
-        Stage::new("settle/undo", format!("Undo a temporary change of run {}", debt.run), Gate::Ask, vec![step]);
+        Stage::new("settle/undo", format!("Undo a temporary change of run {}", clean_up.run), Gate::Ask, vec![step]);
     let mut plan = Plan { procedure: Procedure::Settle, stages: vec![stage], activates: false, ..plan.clone() };
     plan.proof.extend(plan.undone.take());
     (plan.target, plan.closing, plan.failover, plan.reactivation, plan.rto, plan.rpo) = Default::default();
@@ -142,7 +144,7 @@ pub fn undo_plan(first: &Plan, state: &RunState, debt: &Debt) -> Option<Plan> {
     Some(plan)
 }
 
-/// Who closes debts, and when.
+/// Who closes pending clean-ups, and when.
 pub struct Closing<'a> {
     pub actor: &'a str,
     /// UTC, RFC 3339.
@@ -151,11 +153,11 @@ pub struct Closing<'a> {
     pub note: &'a mut dyn FnMut(String),
 }
 
-/// Closes debts, each with its reason, in the record of these nodes.
+/// Closes pending clean-ups, each with its reason, in the record of these nodes.
 pub fn close(
     plan: &Plan,
     reachable: &[String],
-    settled: &[(Debt, String)],
+    settled: &[(PendingCleanUp, String)],
     nodes: &mut Nodes,
     by: Closing,
 ) -> Result<(), Fatal> {
@@ -168,7 +170,7 @@ pub fn close(
         Ok(())
     });
     if let (Ok(()), Some(mut record), Some(system)) = (&result, nodes.record(plan, &all), plan.system()) {
-        settled.iter().for_each(|(debt, reason)| record.close(debt, by.actor, by.at, reason));
+        settled.iter().for_each(|(clean_up, reason)| record.close(clean_up, by.actor, by.at, reason));
         record.epoch += 1;
         let written = locked.iter().zip(nodes.client.write_system_records(&locked, &system.described(&record)));
         let failures: Vec<String> =
@@ -181,8 +183,8 @@ pub fn close(
         }
     }
     for node in &locked {
-        for (debt, reason) in settled.iter().filter(|_| result.is_ok()) {
-            nodes.client.syslog(node, &format!("settled by {}: {}: {reason}", by.actor, debt.describe()));
+        for (clean_up, reason) in settled.iter().filter(|_| result.is_ok()) {
+            nodes.client.syslog(node, &format!("settled by {}: {}: {reason}", by.actor, clean_up.describe()));
         }
         let _ = nodes.client.unlock(node, &run);
     }

@@ -4,10 +4,10 @@
 
 use crate::Situation;
 use crate::choices::{drill, set_up_all};
-use crate::clean_up::CleanUp;
+use crate::clean_up::Remedy;
 use crate::situation::Role;
 use hawiz_core::plan::{Procedure, Reach};
-use hawiz_core::records::system_record::{Debt, DebtKind};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
 impl Situation {
@@ -63,22 +63,22 @@ impl Situation {
 
     /// Describes the first item that `settle` can finish. It begins with the deactivations.
     fn effect_and_cost_of_clean_up(&self) -> (String, String) {
-        let mut debts = Vec::from_iter(&self.work.debts);
-        debts.sort_by_key(|debt| debt.owes != DebtKind::Deactivation);
-        let describe = |debt: &Debt| {
-            let node = &debt.node;
-            Some(match self.clean_up(debt) {
-                CleanUp::Run(Procedure::Activate) => (format!("keep {node}"), "No outage.".into()),
-                CleanUp::Run(Procedure::Rejoin) => (format!("make {node} a standby"), self.follows(node)),
-                CleanUp::Run(_) => (format!("deactivate {node}"), format!("Changes only {node}.")),
-                CleanUp::Close(_) => (format!("record that {node} is a standby"), "Changes only the record.".into()),
-                CleanUp::Step => {
+        let mut clean_ups = Vec::from_iter(&self.work.clean_ups);
+        clean_ups.sort_by_key(|clean_up| clean_up.owes != CleanUpKind::Deactivation);
+        let describe = |clean_up: &PendingCleanUp| {
+            let node = &clean_up.node;
+            Some(match self.remedy(clean_up) {
+                Remedy::Run(Procedure::Activate) => (format!("keep {node}"), "No outage.".into()),
+                Remedy::Run(Procedure::Rejoin) => (format!("make {node} a standby"), self.follows(node)),
+                Remedy::Run(_) => (format!("deactivate {node}"), format!("Changes only {node}.")),
+                Remedy::Close(_) => (format!("record that {node} is a standby"), "Changes only the record.".into()),
+                Remedy::Step => {
                     ("the pending clean-up".into(), "Undoes a temporary change, or notes what you did.".into())
                 }
-                CleanUp::Obstacle(_) => return None,
+                Remedy::Obstacle(_) => return None,
             })
         };
-        debts.into_iter().find_map(describe).unwrap_or(("see what the clean-up needs".into(), NOTHING.into()))
+        clean_ups.into_iter().find_map(describe).unwrap_or(("see what the clean-up needs".into(), NOTHING.into()))
     }
 
     fn follows(&self, node: &str) -> String {

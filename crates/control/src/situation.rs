@@ -6,7 +6,7 @@
 use crate::lag::Lag;
 use hawiz_core::plan::{LookAnswer, Plan, Procedure, Reach, ServiceAnswer};
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::records::system_record::{Debt, SystemRecord};
+use hawiz_core::records::system_record::{PendingCleanUp, SystemRecord};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Role {
@@ -119,7 +119,7 @@ pub struct Work {
     pub is_moving_elsewhere: bool,
     /// The active node is locked and seems to lack a part. A run that was killed has left nothing else.
     pub is_half_done: bool,
-    pub debts: Vec<Debt>,
+    pub clean_ups: Vec<PendingCleanUp>,
 }
 
 impl Work {
@@ -131,7 +131,7 @@ impl Work {
             || self.stopped.is_some()
             || self.is_moving_elsewhere
             || !self.locks.is_empty()
-            || !self.debts.is_empty()
+            || !self.clean_ups.is_empty()
     }
 }
 

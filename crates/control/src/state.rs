@@ -106,7 +106,7 @@ impl Situation {
         match (self.holders().len(), self.unknown().len()) {
             (2.., _) => (SystemState::SplitBrain, Exit::NotReady),
             (1, _) if self.partly_active().is_some() => (SystemState::PartlyActive, Exit::NotReady),
-            (1, 0) if !work.debts.is_empty() => (SystemState::PendingCleanUp, Exit::NotReady),
+            (1, 0) if !work.clean_ups.is_empty() => (SystemState::PendingCleanUp, Exit::NotReady),
             (1, 0) if work.run.is_some() || work.is_moving_elsewhere || work.is_half_done => {
                 (SystemState::UnfinishedRun, Exit::NotReady)
             }

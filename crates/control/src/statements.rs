@@ -102,7 +102,7 @@ impl Situation {
             ([node], _) if self.partly_active().is_some() => {
                 format!("{node} is active only in part: `hawiz activate --on {node}`")
             }
-            ([node], []) => match self.work.debts.len() {
+            ([node], []) => match self.work.clean_ups.len() {
                 0 if state == SystemState::UnfinishedRun || has_run => {
                     format!("{node} is active, but a run is not finished: {repair}")
                 }

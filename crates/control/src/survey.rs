@@ -190,7 +190,7 @@ impl Survey<'_> {
             });
         }
         let run = self.run.as_ref().ok().and_then(Option::as_ref);
-        let mut work = Work { debts: record.map(|r| r.debts.clone()).unwrap_or_default(), ..Work::default() };
+        let mut work = Work { clean_ups: record.map(|r| r.clean_ups.clone()).unwrap_or_default(), ..Work::default() };
         let unknown = reachable.iter().zip(&self.locks).filter(|(_, lock)| !lock.silent);
         situation.remarks.extend(unknown.filter_map(|(node, lock)| Some(closed(node, lock.unknown.as_ref()?).0)));
         let unread =

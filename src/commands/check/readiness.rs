@@ -78,10 +78,10 @@ impl Examination<'_> {
     fn of_earlier_runs(&mut self) -> Vec<String> {
         let record = nodes(self.fleet).record(self.plan, &reachable_nodes(self.plan, self.inspection));
         let settle = SuggestedCommand::Settle;
-        let debts = record.iter().flat_map(|record| &record.debts);
+        let clean_ups = record.iter().flat_map(|record| &record.clean_ups);
         let (locked, unknown) = lock_holder(self.plan, self.inspection, self.fleet, None);
-        debts
-            .map(|debt| format!("pending clean-up: {}: {settle}", debt.describe()))
+        clean_ups
+            .map(|clean_up| format!("pending clean-up: {}: {settle}", clean_up.describe()))
             .chain(locked)
             .chain(unknown)
             .collect()

@@ -5,7 +5,7 @@ use crate::runner::last_check::LastCheck;
 use crate::ui::Style;
 use crate::ui::plan::{PlanFormat, render};
 use hawiz_core::records::event::PeerStatus;
-use hawiz_core::records::system_record::Debt;
+use hawiz_core::records::system_record::PendingCleanUp;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -43,7 +43,7 @@ impl SystemStatus {
         fields.insert("failover_proof_outdated".into(), json!(proof.and_then(|proof| proof.outdated.as_ref())));
         fields.insert("active_since".into(), json!(situation.active_since()));
         fields.insert("down_since".into(), json!(situation.down_since()));
-        let pending: Vec<String> = situation.work.debts.iter().map(Debt::describe).collect();
+        let pending: Vec<String> = situation.work.clean_ups.iter().map(PendingCleanUp::describe).collect();
         fields.insert("pending".into(), json!(pending));
         fields.insert("next".into(), next_steps(&super::commands(situation.advice(), site)));
         fields.insert("locked_by".into(), json!(locks.values().next()));

@@ -183,7 +183,7 @@ impl SystemStatus {
 
     fn add_findings(&self, screen: &mut Screen, style: &Style) {
         let situation @ Situation { work, record, .. } = &self.situation;
-        work.debts.iter().for_each(|pending| screen.add(format!("pending: {}", pending.describe())));
+        work.clean_ups.iter().for_each(|pending| screen.add(format!("pending: {}", pending.describe())));
         for (at, lock) in work.locks.iter().enumerate() {
             let first = work.locks[..at].iter().find(|first| lock.run.is_some() && first.run == lock.run);
             let holder = first.map_or(lock.holder.clone(), |first| format!("the same as on {}", first.node));

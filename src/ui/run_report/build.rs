@@ -10,7 +10,7 @@ use hawiz_core::plan::{Location, Plan, Step, StepKind, Undo};
 use hawiz_core::records::event::{AnsweredBy, Event, Outcome, PeerStatus, Record, Verdict};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::service_time::{Span, between, is_outage_confirmed};
-use hawiz_core::records::system_record::Debt;
+use hawiz_core::records::system_record::PendingCleanUp;
 use hawiz_core::records::timeline::{StepSpan, Timeline, total};
 use hawiz_core::shell::ShellCommand;
 use std::collections::BTreeMap;
@@ -63,7 +63,7 @@ impl RunReport {
         if report.times.down_ms.is_none() {
             report.spans.retain(|s| s.what != SpanKind::Outage);
         }
-        let (mut debts, mut early) = (Vec::new(), BTreeMap::new());
+        let (mut clean_ups, mut early) = (Vec::new(), BTreeMap::new());
         for record in records {
             // An early answer is recorded again when its stage begins, unless the operator was asked once more.
             match &record.event {
@@ -79,7 +79,7 @@ impl RunReport {
             if !report.who.contains(&record.who) {
                 report.who.push(record.who.clone());
             }
-            report.add(plan, record, &mut debts);
+            report.add(plan, record, &mut clean_ups);
         }
         let begin = timeline.whole.0;
         let in_order = timeline.steps.iter().enumerate();
@@ -92,12 +92,12 @@ impl RunReport {
                 report.open.push(format!("{} ({}): {}", step.title, step.node, step.outcome));
             }
         }
-        report.open.extend(debts.iter().map(Debt::describe));
+        report.open.extend(clean_ups.iter().map(PendingCleanUp::describe));
         report.headline = report.compose_headline();
         Some(report)
     }
 
-    fn add(&mut self, plan: &Plan, record: &Record, debts: &mut Vec<Debt>) {
+    fn add(&mut self, plan: &Plan, record: &Record, clean_ups: &mut Vec<PendingCleanUp>) {
         let statement = |text: String| Statement { utc: record.utc.clone(), who: record.who.clone(), text };
         let title = |step: &str| {
             let known = plan.in_force(true).steps().chain(plan.steps()).find(|s| s.instance == step);
@@ -141,7 +141,7 @@ impl RunReport {
             Event::WentUnplanned { node, why } => {
                 self.answers.push(statement(format!("continue without {node}: {why}")));
             }
-            Event::Registered { register, .. } => debts.clone_from(&register.debts),
+            Event::Registered { register, .. } => clean_ups.clone_from(&register.clean_ups),
             Event::RunFinished { verdict, exit, why, nodes, skipped, .. } => {
                 self.result = ended(*verdict, why.as_deref());
                 self.verdict = Some(*verdict);

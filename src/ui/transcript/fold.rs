@@ -6,7 +6,7 @@ use crate::ui::Series;
 use crate::ui::layout::count;
 use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::records::event::{AnsweredBy, Event, Outcome};
-use hawiz_core::records::system_record::{Debt, DebtKind};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 use std::collections::BTreeSet;
 
 #[derive(Default)]
@@ -50,8 +50,8 @@ impl Fold {
     }
 
     /// Whether this run is the clean-up.
-    pub fn settles(&self, debt: &Debt) -> bool {
-        debt.owes == DebtKind::Deactivation && self.cleans.as_ref() == Some(&debt.node)
+    pub fn settles(&self, clean_up: &PendingCleanUp) -> bool {
+        clean_up.owes == CleanUpKind::Deactivation && self.cleans.as_ref() == Some(&clean_up.node)
     }
 
     pub fn note(&mut self, event: &Event) {

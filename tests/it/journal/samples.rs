@@ -9,7 +9,7 @@ use hawiz_core::records::claim::Claim;
 use hawiz_core::records::event::{Event, LookTaken, Outcome, PeerStatus, Record, SilentNode, Verdict};
 use hawiz_core::records::next_step::NextStep;
 use hawiz_core::records::service_time::ServiceTime;
-use hawiz_core::records::system_record::{Debt, DebtKind, SystemRecord};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord};
 use hawiz_core::shell::{RuntimeVar, ShellCommand, Stdin, StdinPart, Value, Word, WordPart};
 use std::time::Duration;
 
@@ -421,7 +421,7 @@ pub const VERDICTS: [Verdict; 11] = [
 pub fn newer_events() -> Vec<Event> {
     let n = || "xcatmn2".to_string();
     vec![
-        Event::Owed { debts: vec![debt()] },
+        Event::Owed { clean_ups: vec![clean_up()] },
         Event::Registered {
             register: SystemRecord {
                 epoch: 2,
@@ -429,7 +429,7 @@ pub fn newer_events() -> Vec<Event> {
                 since: "2026-11-22T13:17:00Z".into(),
                 run: "r".into(),
                 by: WHO.into(),
-                debts: vec![debt()],
+                clean_ups: vec![clean_up()],
                 ..SystemRecord::new("xcat")
             },
             nodes: vec![n()],
@@ -438,9 +438,9 @@ pub fn newer_events() -> Vec<Event> {
     ]
 }
 
-fn debt() -> Debt {
-    let step = DebtKind::Step("activate/start/dhcpd@xcatmn2".into());
-    Debt {
+fn clean_up() -> PendingCleanUp {
+    let step = CleanUpKind::Step("activate/start/dhcpd@xcatmn2".into());
+    PendingCleanUp {
         is_temporary: false,
         node: "xcatmn2".into(),
         owes: step,

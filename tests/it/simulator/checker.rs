@@ -6,7 +6,7 @@
 use super::site::{Invocation, Order, Site};
 use hawiz_core::records::claim::Claim;
 use hawiz_core::records::event::{Event, Outcome};
-use hawiz_core::records::system_record::{DebtKind, SystemRecord};
+use hawiz_core::records::system_record::{CleanUpKind, SystemRecord};
 use hawiz_model::{Cause, Command, Effect, Entry, Facts, Happening, Machine};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -391,18 +391,18 @@ fn success_is_true(scene: &Scene) -> Option<String> {
             && [name, &name.replace("step", "implied")].iter().any(|name| scene.report().contains(name));
         (!is_admitted).then(|| format!("exit 0, but {fact} is not so on {}", command.node))
     });
-    let is_stale = |debt: &&hawiz_core::records::system_record::Debt| {
-        debt.run == scene.invocation.run && debt.owes != DebtKind::Deactivation
+    let is_stale = |clean_up: &&hawiz_core::records::system_record::PendingCleanUp| {
+        clean_up.run == scene.invocation.run && clean_up.owes != CleanUpKind::Deactivation
     };
     let is_recorded = scene.all_answer() && scene.is_undisturbed_since(scene.invocation.history.start);
     lost.or_else(|| {
         scene
             .record()
-            .debts
+            .clean_ups
             .iter()
             .filter(|_| exit == 0 && is_recorded)
             .find(is_stale)
-            .map(|debt| format!("exit 0, but: {}", debt.describe()))
+            .map(|clean_up| format!("exit 0, but: {}", clean_up.describe()))
     })
 }
 
@@ -436,7 +436,7 @@ fn rollback_restores(scene: &Scene) -> Option<String> {
 fn temporary_ends_or_is_recorded(scene: &Scene) -> Option<String> {
     let exit = scene.invocation.exit?;
     let end = scene.invocation.history.end;
-    let is_recorded = |node: &str| scene.record().debts.iter().any(|debt| debt.node == node);
+    let is_recorded = |node: &str| scene.record().clean_ups.iter().any(|clean_up| clean_up.node == node);
     scene.invocation.after.iter().find_map(|(node, machine)| {
         let fact = machine.facts.keys().find(|fact| fact.starts_with('t'))?;
         let (_, _, Cause::Step(claim)) = scene.last_change(node, fact, end)? else { return None };

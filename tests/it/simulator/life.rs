@@ -194,7 +194,7 @@ impl Life {
         let situation = site.situation();
         format!(
             "{:?}",
-            (situation.state(), situation.advice(), situation.record.map(|record| (record.active, record.debts)))
+            (situation.state(), situation.advice(), situation.record.map(|record| (record.active, record.clean_ups)))
         )
     }
 

@@ -3,7 +3,7 @@
 use super::operator::Operator;
 use super::playbook::Shape;
 use hawiz_control::application::Placement;
-use hawiz_control::clean_up::{self, CleanUp, Closing};
+use hawiz_control::clean_up::{self, Closing, Remedy};
 use hawiz_control::resume::{self, Continuation, Direction, RecordedRun};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Nodes, Situation, reachable_nodes, roles};
@@ -404,22 +404,23 @@ impl Site {
 
     /// The operator closes what no run can do.
     fn settle(&self, manner: &Manner) -> bool {
-        let (debts, mut to_close) = (self.situation().work.debts, Vec::new());
-        for debt in &debts {
-            let undo = || self.run_named(&debt.run).and_then(|run| clean_up::undo_plan(&run.plan, &run.state(), debt));
-            match self.situation().clean_up(debt) {
-                CleanUp::Run(Procedure::Rejoin) => drop(self.order(&Order::Rejoin(debt.node.clone()), manner)),
-                CleanUp::Run(Procedure::Activate) => drop(self.order(&Order::Activate(debt.node.clone()), manner)),
-                CleanUp::Run(_) => drop(self.order(&Order::Deactivate(debt.node.clone()), manner)),
-                CleanUp::Obstacle(_) => {}
-                CleanUp::Close(reason) => to_close.push((debt.clone(), reason.to_string())),
-                CleanUp::Step => match undo() {
+        let (clean_ups, mut to_close) = (self.situation().work.clean_ups, Vec::new());
+        for clean_up in &clean_ups {
+            let undo =
+                || self.run_named(&clean_up.run).and_then(|run| clean_up::undo_plan(&run.plan, &run.state(), clean_up));
+            match self.situation().remedy(clean_up) {
+                Remedy::Run(Procedure::Rejoin) => drop(self.order(&Order::Rejoin(clean_up.node.clone()), manner)),
+                Remedy::Run(Procedure::Activate) => drop(self.order(&Order::Activate(clean_up.node.clone()), manner)),
+                Remedy::Run(_) => drop(self.order(&Order::Deactivate(clean_up.node.clone()), manner)),
+                Remedy::Obstacle(_) => {}
+                Remedy::Close(reason) => to_close.push((clean_up.clone(), reason.to_string())),
+                Remedy::Step => match undo() {
                     Some(plan) => {
                         let run = self.run_of(&Order::Undo, Rc::new(plan));
                         self.runs.borrow_mut().push(Rc::clone(&run));
                         self.invoke(&run, &Order::Undo, manner);
                     }
-                    None if manner.closes => to_close.push((debt.clone(), "by hand".into())),
+                    None if manner.closes => to_close.push((clean_up.clone(), "by hand".into())),
                     None => {}
                 },
             }
@@ -429,7 +430,7 @@ impl Site {
             let reachable = reachable_nodes(plan, &nodes.inspect(plan, true));
             clean_up::close(plan, &reachable, &to_close, nodes, Closing { actor: "operator", at: &at, note: &mut drop })
         };
-        !debts.is_empty() && (to_close.is_empty() || self.outside_a_run(close).is_ok())
+        !clean_ups.is_empty() && (to_close.is_empty() || self.outside_a_run(close).is_ok())
     }
 
     /// Types a command. Where the choice is the operator's, the target is the first node that answers.

@@ -3,7 +3,7 @@
 use hawiz_core::plan::LookPurpose;
 use hawiz_core::plan::*;
 use hawiz_core::records::event::{AnsweredBy, Event, LookTaken, Outcome, PeerStatus, Record, Verdict};
-use hawiz_core::records::system_record::{Debt, DebtKind, SystemRecord};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord};
 use hawiz_core::shell::{BEFORE_VAR, RuntimeVar, ShellCommand, Stdin, StdinPart, Value, Word, WordPart};
 use std::time::Duration;
 
@@ -578,11 +578,11 @@ pub fn everything() -> Vec<Record> {
             "",
         )),
         Event::Noted { text: s("the site file changed since the run began") },
-        Event::Owed { debts: vec![owed()] },
+        Event::Owed { clean_ups: vec![owed()] },
         Event::Registered {
             register: SystemRecord {
                 active: Some(s(MN2)),
-                debts: vec![owed(), Debt { owes: DebtKind::Step(s(pg)), ..owed() }],
+                clean_ups: vec![owed(), PendingCleanUp { owes: CleanUpKind::Step(s(pg)), ..owed() }],
                 ..SystemRecord::new("xcat")
             },
             nodes: vec![s(MN2)],
@@ -623,12 +623,12 @@ pub fn everything() -> Vec<Record> {
     ])
 }
 
-fn owed() -> Debt {
+fn owed() -> PendingCleanUp {
     let why = "it could not be reached, and a person vouched for it";
-    Debt {
+    PendingCleanUp {
         is_temporary: false,
         node: "xcatmn1".into(),
-        owes: DebtKind::Deactivation,
+        owes: CleanUpKind::Deactivation,
         run: "20261121-0304-activate".into(),
         why: why.into(),
     }

@@ -12,7 +12,7 @@ use super::next_step::NextStep;
 use crate::plan::{LookAnswer, LookPurpose, Reach};
 use crate::records::claim::Claim;
 use crate::records::service_time::ServiceTime;
-use crate::records::system_record::{Debt, SystemRecord};
+use crate::records::system_record::{PendingCleanUp, SystemRecord};
 use crate::shell::{Value, Word};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -461,9 +461,10 @@ pub enum Event {
         #[serde(default)]
         tail: String,
     },
-    /// The debts of earlier runs, from the system record. Reported before anything is done.
+    /// The pending clean-ups of earlier runs, from the system record. Reported before anything is done.
     Owed {
-        debts: Vec<Debt>,
+        #[serde(rename = "debts")]
+        clean_ups: Vec<PendingCleanUp>,
     },
     /// The system record was written on these nodes, but not on those, with the reasons.
     Registered {

@@ -1,11 +1,11 @@
 //! The system record of an exclusive system: its active node, the run that activated it, and the
-//! open debts.
+//! pending clean-ups.
 //!
 //! The operator of the next day, on another control host, must learn that the old node was never
 //! deactivated. So every node that can be reached keeps this record in its state directory.
 //!
 //! Invariant: of several records, the one with the highest epoch counts.
-//! Invariant: a debt stays until it is settled or closed with a reason.
+//! Invariant: a pending clean-up stays until it is settled or closed with a reason.
 //! Invariant: the record informs and warns, but proves nothing. Only a check proves whether a node
 //! is active.
 //!
@@ -17,10 +17,10 @@ use crate::shell::{ShellCommand, Stdin, StdinPart};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The kind of a debt.
+/// The kind of a pending clean-up.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "is", content = "step")]
-pub enum DebtKind {
+pub enum CleanUpKind {
     /// The node lost the system without being deactivated. Services may still be enabled there, and
     /// data mounted.
     Deactivation,
@@ -30,11 +30,11 @@ pub enum DebtKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Debt {
+pub struct PendingCleanUp {
     pub node: String,
     #[serde(flatten)]
-    pub owes: DebtKind,
-    /// The run that caused the debt.
+    pub owes: CleanUpKind,
+    /// The run that caused the pending clean-up.
     pub run: String,
     pub why: String,
     /// The step is a temporary change that is still in place.
@@ -42,21 +42,21 @@ pub struct Debt {
     pub is_temporary: bool,
 }
 
-impl Debt {
-    /// Describes the debt in one line.
+impl PendingCleanUp {
+    /// Describes the pending clean-up in one line.
     pub fn describe(&self) -> String {
         match &self.owes {
-            DebtKind::Deactivation => format!("{} was not deactivated: {} (run {})", self.node, self.why, self.run),
-            DebtKind::Step(_) => format!("on {}: {} (run {})", self.node, self.why, self.run),
+            CleanUpKind::Deactivation => format!("{} was not deactivated: {} (run {})", self.node, self.why, self.run),
+            CleanUpKind::Step(_) => format!("on {}: {} (run {})", self.node, self.why, self.run),
         }
     }
 }
 
-/// A debt that an operator closed without settling it, with time and reason.
+/// A pending clean-up that an operator closed without settling it, with time and reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Closed {
     pub node: String,
-    /// Describes the debt.
+    /// Describes the pending clean-up.
     pub what: String,
     pub by: String,
     /// UTC, RFC 3339.
@@ -76,7 +76,7 @@ pub struct Tested {
     pub on: bool,
 }
 
-/// The number of closed debts that are kept.
+/// The number of closed pending clean-ups that are kept.
 const CLOSED: usize = 20;
 /// The name under which a control host stores the answers of fence devices. The name of a system
 /// has no dot.
@@ -102,7 +102,8 @@ pub struct SystemRecord {
     /// The run that wrote it, and its actor.
     pub run: String,
     pub by: String,
-    pub debts: Vec<Debt>,
+    #[serde(rename = "debts")]
+    pub clean_ups: Vec<PendingCleanUp>,
     /// The run that has begun to move the service and has not finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<String>,
@@ -145,12 +146,12 @@ pub fn tested<'a>(all: impl IntoIterator<Item = &'a SystemRecord>, node: &str, s
 }
 
 impl SystemRecord {
-    /// Describes the active node and the debts in one line.
+    /// Describes the active node and the pending clean-ups in one line.
     pub fn describe(&self) -> String {
         let active = self.active.as_ref().map_or("no node is active".to_string(), |n| format!("{n} is active"));
-        let owed = match self.debts.len() {
+        let owed = match self.clean_ups.len() {
             0 => "no clean-up is pending".to_string(),
-            1 => format!("pending clean-up: {}", self.debts[0].describe()),
+            1 => format!("pending clean-up: {}", self.clean_ups[0].describe()),
             n => format!("{n} clean-ups are pending"),
         };
         format!("{active}; {owed}")
@@ -159,7 +160,7 @@ impl SystemRecord {
         SystemRecord { system: system.into(), ..SystemRecord::default() }
     }
 
-    /// Returns the newest record. Debts of other records with the same epoch are kept.
+    /// Returns the newest record. Pending clean-ups of other records with the same epoch are kept.
     pub fn newest<'a>(all: impl IntoIterator<Item = &'a SystemRecord>) -> Option<SystemRecord> {
         let mut newest: Option<SystemRecord> = None;
         for record in all {
@@ -173,7 +174,7 @@ impl SystemRecord {
                         (&*newest_so_far, record)
                     };
                     let mut merged = later.clone();
-                    earlier.debts.iter().for_each(|debt| merged.add_debt(debt.clone()));
+                    earlier.clean_ups.iter().for_each(|clean_up| merged.add_clean_up(clean_up.clone()));
                     if let Some(active) = merged.active.clone() {
                         merged.activated(&active);
                     }
@@ -194,10 +195,10 @@ impl SystemRecord {
         (self.epoch + 1).max(if unheard { time } else { 0 })
     }
 
-    /// Enters the active node. Its debt for having lost the system is void.
+    /// Enters the active node. Its pending clean-up for having lost the system is void.
     pub fn activated(&mut self, node: &str) {
         self.active = Some(node.into());
-        self.clear_deactivation_debt(node);
+        self.clear_deactivation_clean_up(node);
     }
 
     /// Enters that a node was deactivated and checked.
@@ -205,23 +206,23 @@ impl SystemRecord {
         if self.active.as_deref() == Some(node) {
             self.active = None;
         }
-        self.clear_deactivation_debt(node);
+        self.clear_deactivation_clean_up(node);
     }
 
-    fn clear_deactivation_debt(&mut self, node: &str) {
-        self.debts.retain(|d| d.node != node || d.owes != DebtKind::Deactivation);
+    fn clear_deactivation_clean_up(&mut self, node: &str) {
+        self.clean_ups.retain(|d| d.node != node || d.owes != CleanUpKind::Deactivation);
     }
 
-    pub fn add_debt(&mut self, debt: Debt) {
-        if !self.debts.iter().any(|d| d.node == debt.node && d.owes == debt.owes) {
-            self.debts.push(debt);
+    pub fn add_clean_up(&mut self, clean_up: PendingCleanUp) {
+        if !self.clean_ups.iter().any(|d| d.node == clean_up.node && d.owes == clean_up.owes) {
+            self.clean_ups.push(clean_up);
         }
     }
 
-    /// Closes a debt that an operator declares settled. Only the newest closed debts are kept.
-    pub fn close(&mut self, debt: &Debt, by: &str, at: &str, reason: &str) {
-        self.debts.retain(|d| d.node != debt.node || d.owes != debt.owes);
-        let (node, what) = (debt.node.clone(), debt.describe());
+    /// Closes a pending clean-up that an operator declares settled. Only the newest closed pending clean-ups are kept.
+    pub fn close(&mut self, clean_up: &PendingCleanUp, by: &str, at: &str, reason: &str) {
+        self.clean_ups.retain(|d| d.node != clean_up.node || d.owes != clean_up.owes);
+        let (node, what) = (clean_up.node.clone(), clean_up.describe());
         self.closed.push(Closed { node, what, by: by.into(), at: at.into(), reason: reason.into() });
         self.closed.drain(..self.closed.len().saturating_sub(CLOSED));
     }
@@ -238,10 +239,10 @@ impl SystemRecord {
 
     /// Whether two records describe the same state, whatever their author and time.
     pub fn has_same_state(&self, other: &SystemRecord) -> bool {
-        (&self.active, &self.debts, &self.unfinished) == (&other.active, &other.debts, &other.unfinished)
+        (&self.active, &self.clean_ups, &self.unfinished) == (&other.active, &other.clean_ups, &other.unfinished)
     }
 
-    /// The text of a node's file: one key with its values a line; the parts of a debt are separated
+    /// The text of a node's file: one key with its values a line; the parts of a pending clean-up are separated
     /// by tabs. The first line is the epoch, which the node compares.
     pub fn to_text(&self) -> String {
         let in_one_line = |text: &str| text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect::<String>();
@@ -261,10 +262,10 @@ impl SystemRecord {
         out.extend(self.name.iter().map(|name| format!("name {}\n", in_one_line(name))));
         out.extend(self.marks.iter().map(|mark| format!("mark {mark}\n")));
         out.extend(self.owns.iter().map(|owned| format!("owns {}\n", in_one_line(&owned.to_string()))));
-        for Debt { node, owes, run, why, is_temporary } in &self.debts {
+        for PendingCleanUp { node, owes, run, why, is_temporary } in &self.clean_ups {
             let owes = match owes {
-                DebtKind::Deactivation => String::new(),
-                DebtKind::Step(step) => in_one_line(step),
+                CleanUpKind::Deactivation => String::new(),
+                CleanUpKind::Step(step) => in_one_line(step),
             };
             out += &format!("debt {node}\t{owes}\t{run}\t{}\n", in_one_line(why));
             out += if *is_temporary { "temporary yes\n" } else { "" };
@@ -309,11 +310,13 @@ impl SystemRecord {
                 "debt" => {
                     let mut parts = words.splitn(4, '\t').map(str::to_string);
                     let (node, owes, run, why) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
-                    let owes = if owes.is_empty() { DebtKind::Deactivation } else { DebtKind::Step(owes) };
-                    record.debts.push(Debt { node, owes, run, why, is_temporary: false });
+                    let owes = if owes.is_empty() { CleanUpKind::Deactivation } else { CleanUpKind::Step(owes) };
+                    record.clean_ups.push(PendingCleanUp { node, owes, run, why, is_temporary: false });
                 }
-                "temporary" => record.debts.last_mut().into_iter().for_each(|debt| debt.is_temporary = true),
-                // Neither is a debt, so an incomplete one is left out.
+                "temporary" => {
+                    record.clean_ups.last_mut().into_iter().for_each(|clean_up| clean_up.is_temporary = true)
+                }
+                // Neither is a pending clean-up, so an incomplete one is left out.
                 "closed" => {
                     let parts: Vec<&str> = words.splitn(5, '\t').collect();
                     if let [node, at, by, what, reason] = parts[..] {
@@ -344,7 +347,7 @@ mod tests {
     }
 
     fn register() -> SystemRecord {
-        let debt = |node: &str, owes| Debt {
+        let clean_up = |node: &str, owes| PendingCleanUp {
             node: node.into(),
             owes,
             run: "r1".into(),
@@ -362,9 +365,9 @@ mod tests {
             run: "r1".into(),
             by: "root@station".into(),
             unfinished: Some("r1".into()),
-            debts: vec![
-                debt("mn1", DebtKind::Deactivation),
-                debt("mn2", DebtKind::Step("activate/start/dhcpd@mn2[net=a b]".into())),
+            clean_ups: vec![
+                clean_up("mn1", CleanUpKind::Deactivation),
+                clean_up("mn2", CleanUpKind::Step("activate/start/dhcpd@mn2[net=a b]".into())),
             ],
             closed: vec![Closed {
                 node: "mn0".into(),
@@ -386,10 +389,10 @@ mod tests {
     fn words_cannot_forge_a_line() {
         let mut forged = register();
         forged.by = "root\ndebt x\t\tr9\twhy".into();
-        forged.debts[0].why = "a\tb\nepoch 9".into();
+        forged.clean_ups[0].why = "a\tb\nepoch 9".into();
         let read = SystemRecord::from_text("xcat", &forged.to_text()).expect("it is whole");
-        assert_eq!((read.epoch, read.debts.len()), (7, 2));
-        assert_eq!(read.debts[0].why, "a b epoch 9");
+        assert_eq!((read.epoch, read.clean_ups.len()), (7, 2));
+        assert_eq!(read.clean_ups[0].why, "a b epoch 9");
     }
 
     #[test]
@@ -400,9 +403,9 @@ mod tests {
     }
 
     #[test]
-    fn the_highest_epoch_is_the_last_word_and_no_debt_of_an_equal_is_lost() {
+    fn the_highest_epoch_is_the_last_word_and_no_clean_up_of_an_equal_is_lost() {
         let old = SystemRecord { epoch: 6, active: Some("mn1".into()), ..SystemRecord::new("xcat") };
-        let same = SystemRecord { debts: vec![], ..register() };
+        let same = SystemRecord { clean_ups: vec![], ..register() };
         for order in [[&old, &register(), &same], [&same, &old, &register()]] {
             assert_eq!(SystemRecord::newest(order), Some(register()));
         }
@@ -418,10 +421,10 @@ mod tests {
             let mut r =
                 SystemRecord { epoch: before.next_epoch(true, &at(minute)), since: at(minute), ..before.clone() };
             r.activated(node);
-            r.add_debt(Debt {
+            r.add_clean_up(PendingCleanUp {
                 is_temporary: false,
                 node: from.into(),
-                owes: DebtKind::Deactivation,
+                owes: CleanUpKind::Deactivation,
                 run: "r".into(),
                 why: "it was away".into(),
             });
@@ -442,13 +445,13 @@ mod tests {
     }
 
     #[test]
-    fn a_deactivation_pays_and_an_activation_makes_the_debt_void() {
+    fn a_deactivation_pays_and_an_activation_makes_the_clean_up_void() {
         let mut r = register();
         r.deactivated("mn1");
-        assert_eq!((r.active.as_deref(), r.debts.len()), (Some("mn2"), 1));
+        assert_eq!((r.active.as_deref(), r.clean_ups.len()), (Some("mn2"), 1));
         let mut r = register();
         r.activated("mn1");
-        assert_eq!((r.active.as_deref(), r.debts.len()), (Some("mn1"), 1));
+        assert_eq!((r.active.as_deref(), r.clean_ups.len()), (Some("mn1"), 1));
         r.deactivated("mn1");
         assert_eq!(r.active, None);
     }

@@ -1,6 +1,6 @@
 //! [`RecordKeeper`] writes the system record on the nodes: which node is active, and which clean-up is pending.
 
-pub(crate) mod debts;
+pub(crate) mod clean_ups;
 pub(crate) mod system_record;
 
 use hawiz_core::records::system_record::SystemRecord;

@@ -1,15 +1,15 @@
 //! The system record in a run: read first, written before a node becomes active, updated at the
 //! end.
 //!
-//! Invariant: in an exclusive system, the target's record names it as active, with the debts of the
+//! Invariant: in an exclusive system, the target's record names it as active, with the pending clean-ups of the
 //! others, before it gets an exclusive resource. If the record cannot be written there, the run
 //! stops before that change.
 //! Invariant: the other nodes get the record while that change runs or right after it, if they
 //! can be reached. If not, that is reported.
 //!
-//! The debts of a run must be known to the next operator, on any control host.
+//! The pending clean-ups of a run must be known to the next operator, on any control host.
 
-use super::{RecordKeeper, debts};
+use super::{RecordKeeper, clean_ups};
 use crate::nodes::Nodes;
 use crate::observe::outage::{Activity, ServiceState};
 use crate::prover::Prover;
@@ -18,7 +18,7 @@ use crate::{EngineResult, Halt};
 use hawiz_core::plan::{Plan, Procedure, Step, StepKind};
 use hawiz_core::records::event::{Event, Outcome, PeerStatus, Verdict};
 use hawiz_core::records::neighbours;
-use hawiz_core::records::system_record::{Debt, DebtKind, SystemRecord, Tested};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord, Tested};
 use hawiz_core::signal::StopRequest;
 
 /// A node, and why the record could not be written there.
@@ -36,8 +36,8 @@ impl RecordKeeper {
         let Some(mut record) = nodes.system_record(run) else { return Ok(()) };
         let before = record.clone();
         record.activated(node);
-        for debt in debts::deactivation_debts(run, prover) {
-            record.add_debt(debt);
+        for clean_up in clean_ups::deactivation_clean_ups(run, prover) {
+            record.add_clean_up(clean_up);
         }
         // The source may have such a change as well, but it makes no node active.
         let activates = run.plan.procedure.activates() && run.plan.target.as_deref() == Some(node);
@@ -63,7 +63,7 @@ impl RecordKeeper {
     ) -> EngineResult {
         let Some(before) = nodes.system_record(run) else { return Ok(()) };
         let mut record = before.clone();
-        record.add_debt(debts::temporary_debt(run, step, node));
+        record.add_clean_up(clean_ups::temporary_clean_up(run, step, node));
         if !record.has_same_state(&before) {
             record.epoch += 1;
             self.replaced_record.get_or_insert(before);
@@ -99,9 +99,9 @@ impl RecordKeeper {
             return;
         }
         let Some((before, mut after)) = self.updated_record(run, nodes, prover, verdict, service) else { return };
-        // A run that found everything done writes nothing, unless that settles a debt.
-        let settles_debt =
-            before.debts.iter().any(|d| !after.debts.contains(d)) || before.unfinished != after.unfinished;
+        // A run that found everything done writes nothing, unless that settles a pending clean-up.
+        let settles_clean_up =
+            before.clean_ups.iter().any(|d| !after.clean_ups.contains(d)) || before.unfinished != after.unfinished;
         // Work that is missing on a node that does not answer is recorded even if nothing was left to do elsewhere.
         let is_missing =
             |s: &Step| s.if_reachable && matches!(run.state.outcome(&s.instance), Some(Outcome::LeftOut(_)));
@@ -111,8 +111,8 @@ impl RecordKeeper {
             && before.epoch > 0
             && (before.active != after.active
                 || before.unfinished.as_ref().is_some_and(|other| *other != run.state.run));
-        let settles_debt = settles_debt || run.plan.steps().any(is_missing) || is_confirmed;
-        if after.has_same_state(&before) || !(run.state.has_changed_anything() || settles_debt) {
+        let settles_clean_up = settles_clean_up || run.plan.steps().any(is_missing) || is_confirmed;
+        if after.has_same_state(&before) || !(run.state.has_changed_anything() || settles_clean_up) {
             return update_late_nodes(run.plan, nodes, before, finished && run.state.has_changed_anything());
         }
         let mut locked = Ok(());
@@ -121,11 +121,13 @@ impl RecordKeeper {
             // The record was read before the lock was taken, so it may be out of date.
             after = self.updated_record(run, nodes, prover, verdict, service).map_or(after, |(_, after)| after);
         }
-        let is_own = |debt: &&Debt| debt.run == run.state.run && debt.owes != DebtKind::Deactivation;
-        let others: Vec<Debt> = before.debts.iter().filter(|debt| !is_own(debt)).cloned().collect();
+        let is_own =
+            |clean_up: &&PendingCleanUp| clean_up.run == run.state.run && clean_up.owes != CleanUpKind::Deactivation;
+        let others: Vec<PendingCleanUp> =
+            before.clean_ups.iter().filter(|clean_up| !is_own(clean_up)).cloned().collect();
         let is_reported = run.state.finished.is_some() || run.position.last_changed_step.is_some();
         let ours = after.active != before.active || is_confirmed;
-        if !ours && (after.debts == before.debts || after.debts == others && !is_reported) {
+        if !ours && (after.clean_ups == before.clean_ups || after.clean_ups == others && !is_reported) {
             // Who sends TERM does not want to wait for a node. The locks that stay tell of the run.
             if locked.is_err() || run.pending() == Some(StopRequest::Leave) && !nodes.locks.open_commands().is_empty() {
                 return;
@@ -177,7 +179,7 @@ impl RecordKeeper {
             // The run has checked at its end that the target is a standby.
             (Procedure::Rejoin, Verdict::Completed | Verdict::Degraded) if plan.closing_standby().is_some() => {
                 record.deactivated(target);
-                record.debts.retain(|debt| debt.node != target || debt.is_temporary);
+                record.clean_ups.retain(|clean_up| clean_up.node != target || clean_up.is_temporary);
             }
             (Procedure::Activate, Verdict::RolledBack)
             | (Procedure::Deactivate, Verdict::Completed | Verdict::Degraded) => {
@@ -194,16 +196,19 @@ impl RecordKeeper {
             _ => {}
         }
         let run_id = &run.state.run;
-        // The debts of this run are computed anew, because a later invocation may have paid them.
-        record.debts.retain(|debt| {
-            !(finished && debts::settles(run, debt))
-                && (debt.run != *run_id || debt.owes == DebtKind::Deactivation && verdict != Verdict::RolledBack)
+        // The pending clean-ups of this run are computed anew, because a later invocation may have settled them.
+        record.clean_ups.retain(|clean_up| {
+            !(finished && clean_ups::settles(run, clean_up))
+                && (clean_up.run != *run_id
+                    || clean_up.owes == CleanUpKind::Deactivation && verdict != Verdict::RolledBack)
         });
         if finished && plan.procedure.activates() || is_back {
             // Usually they are recorded before the first exclusive change. A playbook may have none.
-            debts::deactivation_debts(run, prover).into_iter().for_each(|debt| record.add_debt(debt));
+            clean_ups::deactivation_clean_ups(run, prover)
+                .into_iter()
+                .for_each(|clean_up| record.add_clean_up(clean_up));
         }
-        debts::step_debts(run, verdict).into_iter().for_each(|debt| record.add_debt(debt));
+        clean_ups::step_clean_ups(run, verdict).into_iter().for_each(|clean_up| record.add_clean_up(clean_up));
         let serves = service.of(target) == Activity::Active && !run.state.undoing && run.is_activation_finished();
         let has_deactivated = plan.closing.is_some() && record.active.is_none();
         if finished && (plan.procedure.activates() || has_deactivated) || is_back || serves {
@@ -219,7 +224,7 @@ impl RecordKeeper {
     }
 
     /// Writes the record. If `first` names a node, the others get it with [`RecordKeeper::share_record`]. `ours`: this run made the node active, or
-    /// left none active. Otherwise only debts change.
+    /// left none active. Otherwise only pending clean-ups change.
     fn write_record(
         &mut self,
         run: &mut Run,
@@ -237,7 +242,7 @@ impl RecordKeeper {
             record.by.clone_from(&run.options.holder);
         }
         record.epoch = newest.max(record.epoch);
-        record.epoch = record.next_epoch(!debts::deactivation_debts(run, prover).is_empty(), &run.clock.utc());
+        record.epoch = record.next_epoch(!clean_ups::deactivation_clean_ups(run, prover).is_empty(), &run.clock.utc());
         let tests = nodes.greeted.values().flat_map(|g| &g.registers).flat_map(|r| &r.devices);
         let tests: Vec<Tested> = tests.filter(|t| run.plan.node(&t.node).is_some()).cloned().collect();
         tests.iter().for_each(|t| record.test(t));
@@ -267,7 +272,9 @@ impl RecordKeeper {
         let mut record = record;
         if record.unfinished.as_ref() == Some(&run.state.run) {
             // The run itself tells what becomes of its steps.
-            record.debts.retain(|debt| debt.run != run.state.run || debt.owes == DebtKind::Deactivation);
+            record
+                .clean_ups
+                .retain(|clean_up| clean_up.run != run.state.run || clean_up.owes == CleanUpKind::Deactivation);
         }
         run.record(Event::Registered { register: record, nodes: written, missed })
     }
@@ -346,8 +353,8 @@ fn check_neighbours(run: &mut Run, nodes: &Nodes) -> EngineResult {
     notes.into_iter().flatten().try_for_each(|text| run.record(Event::Noted { text }))
 }
 
-/// Reports other systems and the debts of earlier runs before anything else.
-pub(crate) fn report_debts(run: &mut Run, nodes: &mut Nodes) -> EngineResult {
+/// Reports other systems and the pending clean-ups of earlier runs before anything else.
+pub(crate) fn report_clean_ups(run: &mut Run, nodes: &mut Nodes) -> EngineResult {
     if run.plan.system().is_none() {
         return Ok(());
     }
@@ -369,7 +376,7 @@ pub(crate) fn report_debts(run: &mut Run, nodes: &mut Nodes) -> EngineResult {
         let text = format!("run {run_id} has begun to move the service, and is not finished: {choices}");
         run.record(Event::Noted { text })?;
     }
-    let is_ours = |d: &Debt| d.run == run.state.run;
-    let debts: Vec<Debt> = record.debts.iter().filter(|d| !is_ours(d)).cloned().collect();
-    if debts.is_empty() { Ok(()) } else { run.record(Event::Owed { debts }) }
+    let is_ours = |d: &PendingCleanUp| d.run == run.state.run;
+    let clean_ups: Vec<PendingCleanUp> = record.clean_ups.iter().filter(|d| !is_ours(d)).cloned().collect();
+    if clean_ups.is_empty() { Ok(()) } else { run.record(Event::Owed { clean_ups }) }
 }

@@ -68,9 +68,9 @@ pub(super) fn next_steps(cx: &Context, verdict: Verdict, exit: Exit, service: &S
             suggest("if it is gone for good", unlock);
         }
         Verdict::Completed | Verdict::Degraded => {
-            let debts = cx.nodes.system_record(cx.run).map(|r| r.debts).unwrap_or_default();
-            out.extend(debts.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
-            if !debts.is_empty() {
+            let clean_ups = cx.nodes.system_record(cx.run).map(|r| r.clean_ups).unwrap_or_default();
+            out.extend(clean_ups.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
+            if !clean_ups.is_empty() {
                 out.push(NextStep::command("settle it", SuggestedCommand::Settle));
             }
         }

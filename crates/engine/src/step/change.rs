@@ -14,7 +14,7 @@ use crate::command::outcome::{self, StepEnd, StepResult};
 use crate::command::{finished, launch, passthrough};
 use crate::gates::gate;
 use crate::recheck::{handover, resume};
-use crate::record::debts;
+use crate::record::clean_ups;
 use crate::run::reply::{evidence, undecided_reason};
 use crate::{Context, EngineResult, Halt};
 use hawiz_core::node_client::{PreparedCommand, StepStart};
@@ -209,7 +209,7 @@ fn try_change(cx: &mut Context, step: &Step, change: &Change, node: &str) -> Ste
                 return Ok(AttemptResult::NotNeeded(StepEnd::of(Outcome::Skipped(evidence(&result.reply)))));
             }
             LookAnswer::Yes
-                if !change.verify.is_empty() && debts::is_pending_clean_up(cx.run, cx.nodes, step, node) =>
+                if !change.verify.is_empty() && clean_ups::is_pending_clean_up(cx.run, cx.nodes, step, node) =>
             {
                 // An earlier run has made the change, and its verification has failed.
                 let end = outcome::verify_change(cx, step, change, node, step.within, None, String::new())?;

@@ -197,9 +197,10 @@ fn compare(event: &Event) -> Option<String> {
         }
         Event::UndoIntent { title, attempt, .. } => format!("  intent to undo {title} #{attempt}"),
         Event::UndoFinished { title, outcome, .. } => format!("  [{}] {title}{}", name(outcome), why(outcome)),
-        Event::Owed { debts } => {
-            let debts: Vec<String> = debts.iter().map(hawiz_core::records::system_record::Debt::describe).collect();
-            format!("pending clean-up: {}", debts.join("; "))
+        Event::Owed { clean_ups } => {
+            let clean_ups: Vec<String> =
+                clean_ups.iter().map(hawiz_core::records::system_record::PendingCleanUp::describe).collect();
+            format!("pending clean-up: {}", clean_ups.join("; "))
         }
         Event::Registered { register, nodes, missed } => {
             let missed: String = missed.iter().map(|(n, why)| format!("; not on {n}: {why}")).collect();

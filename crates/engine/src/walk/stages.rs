@@ -178,7 +178,7 @@ fn greet(cx: &mut Context) -> EngineResult {
     cx.nodes.check_attested_off(cx.run)?;
     cx.nodes.greet_all(cx.run)?;
     cx.prover.restart_late_probes(cx.run, cx.nodes, watched_since);
-    system_record::report_debts(cx.run, cx.nodes)?;
+    system_record::report_clean_ups(cx.run, cx.nodes)?;
     if cx.run.state.has_changed_anything() {
         cx.nodes.lock_all(cx.run)?;
     } else {

@@ -8,13 +8,13 @@ use crate::run::Run;
 use hawiz_core::plan::{Phase, Step, StepKind};
 use hawiz_core::records::event::{Outcome, PeerStatus, Verdict};
 use hawiz_core::records::run_state::StepState;
-use hawiz_core::records::system_record::{Debt, DebtKind};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 
-pub(super) fn temporary_debt(run: &Run, step: &Step, node: &str) -> Debt {
+pub(super) fn temporary_clean_up(run: &Run, step: &Step, node: &str) -> PendingCleanUp {
     let why = format!("`{}` is temporary, and was not undone", run.title(step));
-    Debt {
+    PendingCleanUp {
         node: node.into(),
-        owes: DebtKind::Step(step.instance.clone()),
+        owes: CleanUpKind::Step(step.instance.clone()),
         run: run.state.run.clone(),
         why,
         is_temporary: true,
@@ -23,17 +23,18 @@ pub(super) fn temporary_debt(run: &Run, step: &Step, node: &str) -> Debt {
 
 /// Whether an earlier run has left this step as pending clean-up.
 pub(crate) fn is_pending_clean_up(run: &Run, nodes: &Nodes, step: &Step, node: &str) -> bool {
-    let is_it = |debt: &Debt| debt.node == node && debt.owes == DebtKind::Step(step.instance.clone());
-    nodes.system_record(run).is_some_and(|record| record.debts.iter().any(is_it))
+    let is_it =
+        |clean_up: &PendingCleanUp| clean_up.node == node && clean_up.owes == CleanUpKind::Step(step.instance.clone());
+    nodes.system_record(run).is_some_and(|record| record.clean_ups.iter().any(is_it))
 }
 
 /// Nodes that were only attested as inactive. Services may still be enabled there, and data
 /// mounted.
-pub(super) fn deactivation_debts(run: &Run, prover: &Prover) -> Vec<Debt> {
+pub(super) fn deactivation_clean_ups(run: &Run, prover: &Prover) -> Vec<PendingCleanUp> {
     let run_id = &run.state.run;
-    let owes = |(node, why): (&String, &str)| Debt {
+    let owes = |(node, why): (&String, &str)| PendingCleanUp {
         node: node.clone(),
-        owes: DebtKind::Deactivation,
+        owes: CleanUpKind::Deactivation,
         run: run_id.clone(),
         why: why.into(),
         is_temporary: false,
@@ -48,7 +49,7 @@ pub(super) fn deactivation_debts(run: &Run, prover: &Prover) -> Vec<Debt> {
 
 /// What this run leaves open. An unfinished run has only what another run would not notice: a temporary change, a failed
 /// undo, and a change that is done but not verified.
-pub(super) fn step_debts(run: &Run, verdict: Verdict) -> Vec<Debt> {
+pub(super) fn step_clean_ups(run: &Run, verdict: Verdict) -> Vec<PendingCleanUp> {
     let is_over = matches!(verdict, Verdict::Completed | Verdict::Degraded | Verdict::Unknown) && !run.state.undoing;
     let has_both_checks = |instance: &String| {
         let step = run.plan.steps().find(|step| step.instance == *instance);
@@ -76,21 +77,27 @@ pub(super) fn step_debts(run: &Run, verdict: Verdict) -> Vec<Debt> {
         }
         _ => None,
     };
-    let debt = |(instance, step): (&String, &StepState)| {
+    let clean_up = |(instance, step): (&String, &StepState)| {
         let (node, why) = (step.node.clone(), why(instance, step)?);
         let is_temporary = run.temporary_changes().iter().any(|step| step.instance == *instance);
-        Some(Debt { node, owes: DebtKind::Step(instance.clone()), run: run.state.run.clone(), why, is_temporary })
+        Some(PendingCleanUp {
+            node,
+            owes: CleanUpKind::Step(instance.clone()),
+            run: run.state.run.clone(),
+            why,
+            is_temporary,
+        })
     };
     let temporary = run
         .temporary_changes()
         .into_iter()
-        .map(|step| temporary_debt(run, step, &run.state.steps[&step.instance].node));
-    run.state.steps.iter().filter_map(debt).chain(temporary).collect()
+        .map(|step| temporary_clean_up(run, step, &run.state.steps[&step.instance].node));
+    run.state.steps.iter().filter_map(clean_up).chain(temporary).collect()
 }
 
 /// Whether this run has done or passed the step that another one had left open.
-pub(super) fn settles(run: &Run, debt: &Debt) -> bool {
-    let DebtKind::Step(instance) = &debt.owes else { return false };
+pub(super) fn settles(run: &Run, clean_up: &PendingCleanUp) -> bool {
+    let CleanUpKind::Step(instance) = &clean_up.owes else { return false };
     let (Some(step), Some(state)) = (run.plan.steps().find(|s| s.instance == *instance), run.state.steps.get(instance))
     else {
         return false;
