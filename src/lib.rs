@@ -42,19 +42,24 @@
 //! | [`hawiz_engine`] | executes a plan: gates, checks, changes, proofs, rollback | core |
 //! | `hawiz_model` | simulated nodes with faults, against which the engine can run | core, engine |
 //! | [`hawiz_playbook`] | playbook, site file, planner, translations | core |
-//! | [`hawiz_control`] | the situation of a system, the advice in it, and the roles of a failover | core, engine, playbook |
+//! | [`hawiz_control`] | decides: the situation and the advice, source and target of a failover, resume, takeover, set-up, removal | core, engine, playbook |
 //! | [`hawiz_analysis`] | finds logic mistakes in a playbook, for `validate` | core, engine, model, playbook |
 //! | [`hawiz_journal`] | the records of a run on the control host | core |
 //! | [`hawiz_nodes`] | connections, sessions, locks and records on the nodes; secrets | core, journal |
 //! | `testkit` | support for the tests | |
 //!
+//! What exists only for the files of earlier releases is in [`hawiz_core::compat`] and [`hawiz_playbook::compat`]. The shipped
+//! playbooks are in `playbooks/`, whose `README.md` describes their layout.
+//!
 //! # Modules of the program
+//!
+//! Every site is a list of systems, and a single system is a list of one. These modules ask and print; [`hawiz_control`] decides.
 //!
 //! | module | task |
 //! |---|---|
 //! | [`commands`] | the subcommands, one file each; start here to find what `hawiz NAME` does. `hawiz` alone is `wizard` |
-//! | [`runner`] | prepares a run and executes it: nodes, operator, journal, views |
-//! | [`load`] | finds and reads site file, playbook and answers file; makes the plan |
+//! | [`runner`] | prepares the runs of these systems and executes them: nodes, operator, journal, views |
+//! | [`load`] | reads site file, playbooks and answers file once, into a list of systems; makes their plans |
 //! | `console` | output settings of this process; prints to its standard streams |
 //! | [`cli`] | flags and subcommands, with the texts of `--help` |
 //! | [`prompt`] | asks the operator, or takes answers from a file |

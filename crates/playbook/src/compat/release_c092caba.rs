@@ -4,7 +4,7 @@
 //!
 //! Invariant: a plan of these files is compared, and never run.
 
-use crate::playbook::{Playbook, ShippedFile, is_shell_file};
+use crate::playbook::{Playbook, SHIPPED, ShippedFile, is_shell_file};
 use hawiz_core::catalog::Library;
 use hawiz_core::problem::{Exit, Fatal, Problems};
 use std::collections::BTreeMap;
@@ -19,9 +19,6 @@ static FILES: LazyLock<BTreeMap<String, String>> =
 /// The files of the library, in the order of their functions.
 const LIBRARY: &str = "disk values service network storage file copy database host remote resource fence \
                        guard haproxy peer_guard route dns pgbouncer output copier drbd role_guard";
-
-/// Follows the path of a shipped file.
-const SHIPPED: &str = " (in hawiz)";
 
 fn unpack(archive: &[u8]) -> io::Result<BTreeMap<String, String>> {
     let mut files = BTreeMap::new();

@@ -6,13 +6,14 @@
 
 use super::raw::{IncludeKey, IncludedFile, RawInput, RawNodeVar, RawPlaybook};
 use super::reader::{Field, FromToml, List, Reader, Text, TomlMap, backticked_list};
-use super::{FORMAT, LARGEST, Located, OrderedTable, Stage, drill, is_shell_file, routes, shell_file};
+use super::{FORMAT, LARGEST, Located, OrderedTable, SHIPPED, Stage, drill, is_shell_file, shell_file};
+use crate::compat::release_f96a6bc::names::give_way;
 use hawiz_core::problem::{Fatal, Problem, Problems, did_you_mean};
 use std::collections::HashSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// Maximum number of included files.
+/// Maximum number of included files, without those in the binary.
 const MOST_FILES: usize = 30;
 
 /// Finds an included file, from the name of the file that includes it and the name that is written there. Returns its own name and
@@ -207,7 +208,9 @@ impl JoinedFiles<'_, '_> {
         written: &Located<String>,
         by: &mut Reader,
     ) -> Option<usize> {
-        if self.files.len() > MOST_FILES || self.text.len() + text.len() > LARGEST {
+        let names = self.files.iter().skip(1).map(|file| file.name.as_str()).chain([name]);
+        let on_disk = names.filter(|name| !name.ends_with(SHIPPED)).count();
+        if on_disk > MOST_FILES || self.text.len() + text.len() > LARGEST {
             let why = format!("more than {MOST_FILES} files or {} MiB are included", LARGEST >> 20);
             by.error_with_hint(&written.span, why, "write some of them into one file");
             self.incomplete = true;
@@ -287,7 +290,7 @@ impl JoinedFiles<'_, '_> {
     fn add(&mut self, mut own: RawPlaybook, r: &mut Reader, file: usize) {
         let mut before = std::mem::take(&mut self.joined);
         let included = self.files.iter().filter(|other| other.complete).map(|other| (&*other.name, &other.places[0]));
-        routes::give_way(&mut before, &mut own, &Vec::from_iter(included), &self.files[file].name);
+        give_way(&mut before, &mut own, &Vec::from_iter(included), &self.files[file].name);
         let all = &mut Definitions { files: &self.files, text: &self.text, places: &self.files[file].places, r };
         self.joined = RawPlaybook {
             span: own.span,

@@ -20,7 +20,6 @@ mod phrases;
 pub(crate) mod raw;
 pub(crate) mod reader;
 mod references;
-mod routes;
 mod schema;
 mod shared_steps;
 mod shell_file;
@@ -96,6 +95,9 @@ pub struct Playbook {
     /// Takes the place of the shell library of the catalogue: see [`crate::compat`].
     pub library: Option<std::sync::Arc<hawiz_core::catalog::Library>>,
 }
+
+/// Follows the path of a shipped file.
+pub(crate) const SHIPPED: &str = " (in hawiz)";
 
 /// A shipped playbook that is used or included by its name.
 #[derive(Clone, Debug)]

@@ -1,5 +1,7 @@
 //! Keeps what the shipped playbooks have gained since f96a6bc from changing a file that was written for it.
 
+pub(crate) mod names;
+
 use crate::playbook::{Input, Located, Playbook, ShippedFile};
 use crate::site::{AnswersFile, Site};
 use hawiz_core::plan;

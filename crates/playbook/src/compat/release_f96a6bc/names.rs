@@ -2,12 +2,11 @@
 //!
 //! Invariant: a playbook that includes a shipped one keeps each of its own names.
 
-use super::raw::RawPlaybook;
-use super::reader::{Field, TomlMap};
-use super::{Condition, Located};
+use crate::playbook::raw::RawPlaybook;
+use crate::playbook::reader::{Field, TomlMap};
+use crate::playbook::{Condition, Located, SHIPPED};
 use std::ops::Range;
 
-const SHIPPED: &str = " (in hawiz)";
 const ROUTE: &str = "route";
 const ROUTER: &str = "router";
 const NEW_PROCEDURES: [&str; 3] = ["adopt", "setup-server", "uninstall"];
@@ -19,7 +18,7 @@ fn entries<T>(field: &mut Field<TomlMap<T>>) -> impl Iterator<Item = &mut (Locat
 }
 
 /// `before`: the included tables. `files`: name and place of each. `file`: the name of the file with the tables `own`.
-pub(super) fn give_way(before: &mut RawPlaybook, own: &mut RawPlaybook, files: &[(&str, &Range<usize>)], file: &str) {
+pub(crate) fn give_way(before: &mut RawPlaybook, own: &mut RawPlaybook, files: &[(&str, &Range<usize>)], file: &str) {
     let shipped = Vec::from_iter(files.iter().filter(|(name, _)| name.ends_with(SHIPPED)).map(|(_, place)| *place));
     if file.ends_with(SHIPPED) {
         return;
@@ -53,7 +52,8 @@ pub(super) fn give_way(before: &mut RawPlaybook, own: &mut RawPlaybook, files: &
     {
         rename_input(before, ROUTE, OTHER_NAME);
     }
-    if inputs.iter().any(|name| name == "guard") {
+    // If no included file defines `guard`, their conditions mean the input of this file.
+    if inputs.iter().any(|name| name == "guard") && entries(&mut before.inputs).any(|(name, _)| name.value == "guard") {
         rename_input(before, "guard", "boot_guard");
     }
     let is_taken =
