@@ -27,8 +27,8 @@ const BUILTIN_PLAYBOOKS: [(&str, &str); 8] = [
 /// A file that playbooks include by this name. It is no playbook by itself.
 const ROUTES: (&str, &str) = ("routes", include_str!("../../playbooks/routes/routes.toml"));
 
-/// Path below `playbooks/` and text of the shell files that these playbooks include. `build.rs` writes the list.
-const BUILTIN_SHELL_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/shell_files.rs"));
+/// Path below `playbooks/` and text of the shell and TOML files that these playbooks include. `build.rs` writes the list.
+const BUILTIN_PARTS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/playbook_parts.rs"));
 
 /// Lines of `PLAYBOOK PART NUMBER`; see [`ShippedFile::revisions`].
 const REVISIONS: &str = include_str!("../../playbooks/revisions.txt");
@@ -63,8 +63,8 @@ fn find_builtin(name: &str) -> Option<(String, Vec<u8>)> {
     Some((format!("{name}.toml{BUILTIN_SUFFIX}"), text.as_bytes().to_vec()))
 }
 
-fn find_builtin_shell_file(name: &str) -> Result<(String, Vec<u8>), Fatal> {
-    let found = BUILTIN_SHELL_FILES.iter().find(|(path, _)| *path == name);
+fn find_builtin_part(name: &str) -> Result<(String, Vec<u8>), Fatal> {
+    let found = BUILTIN_PARTS.iter().find(|(path, _)| *path == name);
     let (_, text) = found.ok_or_else(|| Fatal::new(Exit::Usage, format!("no file `{name}` is shipped with hawiz")))?;
     Ok((format!("{name}{BUILTIN_SUFFIX}"), text.as_bytes().to_vec()))
 }
@@ -76,7 +76,7 @@ pub(crate) fn builtin_playbooks() -> impl Iterator<Item = Playbook> {
     BUILTIN_PLAYBOOKS.iter().filter_map(|(name, _)| find_builtin(name)).filter_map(parse).map(|(playbook, _)| playbook)
 }
 
-/// Parses a playbook with the files that it includes. They are added to `sources`.
+/// Parses a playbook with the files that it includes. They are added to `sources`, except for the parts of a shipped playbook.
 pub(crate) fn parse_playbook(
     path: &str,
     text: impl AsRef<[u8]>,
@@ -84,10 +84,12 @@ pub(crate) fn parse_playbook(
     sources: &mut Vec<SourceFile>,
 ) -> Option<(Playbook, usize)> {
     let mut builtin = Vec::from_iter(builtin_name(path, text.as_ref()).map(|name| (path.to_string(), name)));
+    let mut parts = Vec::new();
     let find = &mut |from: &str, name: &str| {
-        if let Some(&(_, playbook)) = builtin.iter().find(|(path, _)| path == from).filter(|_| is_shell_file(name)) {
-            let (path, text) = find_builtin_shell_file(name)?;
+        if let Some(&(_, playbook)) = builtin.iter().find(|(path, _)| path == from).filter(|_| is_path(name)) {
+            let (path, text) = find_builtin_part(name)?;
             builtin.push((path.clone(), playbook));
+            parts.push(path.clone());
             return Ok((path, text));
         }
         let (path, text) = find_included(from, name)?;
@@ -102,8 +104,8 @@ pub(crate) fn parse_playbook(
     for (file, end) in files.iter().zip(ends) {
         if let Some((path, name)) = builtin.iter().find(|(path, _)| *path == file.name) {
             let (places, mut revisions) = (file.start..end, ShippedFile::revisions_in(REVISIONS, name));
-            // `*` counts once, so that a function can move to another file without a new digest.
-            revisions.retain(|(part, _)| part != "*" || !is_shell_file(path.trim_end_matches(BUILTIN_SUFFIX)));
+            // `*` counts once, so that a function or a procedure can move to another file without a new digest.
+            revisions.retain(|(part, _)| part != "*" || !parts.contains(path));
             playbook.shipped.push(ShippedFile { name: name.to_string(), places, revisions });
         }
     }
@@ -120,20 +122,24 @@ fn builtin_name(path: &str, text: &[u8]) -> Option<&'static str> {
         .map(|(name, _)| *name)
 }
 
+/// Whether an entry of `include` is a path, and not the name of a shipped playbook.
+fn is_path(name: &str) -> bool {
+    name.contains('/') || name.ends_with(".toml") || is_shell_file(name)
+}
+
 /// Path and text of a file that a playbook includes. A path starts in the folder of that playbook. A name means the playbook in the
 /// binary, so that a playbook may have the name of the one that it includes.
 fn find_included(from: &str, name: &str) -> Result<(String, Vec<u8>), Fatal> {
-    if name.contains('/') || name.ends_with(".toml") || is_shell_file(name) {
+    if is_path(name) {
         let path = relative_to_cwd(&Path::new(from).parent().unwrap_or(Path::new("")).join(name));
         let kind = if is_shell_file(name) { "shell file" } else { "playbook" };
-        let text = read_trusted(&path, kind).map_err(|error| {
-            match !path.exists() && find_builtin_shell_file(name).is_ok() {
-                true => {
-                    error.hint("copy the `.sh` files with a shipped playbook, or include that playbook by its name")
-                }
+        let text =
+            read_trusted(&path, kind).map_err(|error| match !path.exists() && find_builtin_part(name).is_ok() {
+                true => error.hint(
+                    "copy a shipped playbook with the files that it includes, or include that playbook by its name",
+                ),
                 false => error,
-            }
-        })?;
+            })?;
         return Ok((path.display().to_string(), text));
     }
     if name == ROUTES.0 {

@@ -316,17 +316,8 @@ fn a_playbook_is_shipped_by_its_name_and_a_copy_is_the_sites_own() {
         of_file(&format!("format = 1\ntitle = \"Ours\"\n{include}\n[functions]\n{called} = '{body}'\n"))
     };
     assert_ne!(replaced("echo 1"), replaced("echo 2"));
-    std::fs::create_dir(cluster.dir.join("playbooks")).expect("the folder is ours");
-    for file in tables.get("include").and_then(toml::Value::as_array).into_iter().flatten() {
-        // A name, such as `routes`, always means the shipped file.
-        let Some(file) = file.as_str().filter(|file| file.ends_with(".sh")) else { continue };
-        let text =
-            std::fs::read_to_string(format!("{}/playbooks/{file}", env!("CARGO_MANIFEST_DIR"))).expect("it is shipped");
-        for path in [file.to_string(), format!("playbooks/{file}")] {
-            std::fs::create_dir_all(cluster.dir.join(&path).parent().expect("it has one")).expect("the folder is ours");
-            cluster.write_file(&path, &text);
-        }
-    }
+    testkit::copy_included("valkey", &cluster.dir);
+    testkit::copy_included("valkey", &cluster.dir.join("playbooks"));
     assert_ne!(of_file(copy), by_name);
     // A file with the name of a shipped playbook takes its place.
     cluster.write_file("playbooks/valkey.toml", copy);

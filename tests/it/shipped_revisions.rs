@@ -7,7 +7,7 @@ use hawiz_core::problem::Problems;
 use hawiz_playbook::playbook::slug;
 use std::collections::BTreeMap;
 use std::path::Path;
-use testkit::{is_updating, parse_shipped};
+use testkit::{is_updating, parse_shipped, shipped_text};
 
 /// Digest and revision, by playbook and part.
 type Parts = BTreeMap<String, (String, u32)>;
@@ -53,7 +53,7 @@ fn todays_parts(folder: &Path) -> Parts {
     for entry in std::fs::read_dir(folder).expect("it is in the tree").flatten() {
         let file = entry.file_name().to_string_lossy().into_owned();
         let Some(name) = file.strip_suffix(".toml").filter(|name| !name.contains('.')) else { continue };
-        let texts = texts(&std::fs::read_to_string(entry.path()).expect("it is readable"));
+        let texts = texts(&shipped_text(name));
         parts.extend(texts.iter().map(|(part, text)| (format!("{name} {part}"), (hawiz_core::digest::json(text), 0))));
     }
     let routes: toml::Table = include_str!("../../playbooks/routes/routes.toml").parse().expect("it is TOML");

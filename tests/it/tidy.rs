@@ -278,6 +278,7 @@ fn every_shipped_toml_parses() {
     use hawiz_playbook::playbook::{Playbook, Translation};
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks");
     let mut not_included = files("playbooks", "sh");
+    not_included.extend(files("playbooks", "toml").into_iter().filter(|path| path.parent() != Some(&folder)));
     let find = &mut |_: &str, name: &str| {
         let name = if name == "routes" { "routes/routes.toml" } else { name };
         not_included.retain(|path| *path != folder.join(name));

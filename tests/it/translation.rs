@@ -215,7 +215,7 @@ fn every_text_of_a_shipped_playbook_is_in_its_translation() {
     assert!(translated.len() >= 3, "{translated:?}");
     for translation in translated {
         let name = translation.split('.').next().expect("it has a name");
-        lacks_nothing(&read(&format!("{name}.toml")), &read(&translation), &translation);
+        lacks_nothing(&testkit::shipped_text(name).parse().expect("it is TOML"), &read(&translation), &translation);
     }
 }
 
@@ -234,7 +234,7 @@ fn lacks_nothing(playbook: &Table, translation: &Table, name: &str) {
         has(input, translation["inputs"].get(input));
     }
     let lists = playbook.iter().filter_map(|(name, v)| Some((name, v.as_array()?)));
-    for (procedure, list) in lists.filter(|(name, _)| *name != "groups") {
+    for (procedure, list) in lists.filter(|(name, _)| !["groups", "include"].contains(&name.as_str())) {
         for stage in list.iter().filter(|s| s.get("use").is_none()) {
             let place = format!("{procedure}/{}", id(stage, "stage"));
             has(&place, stages.get(&place));

@@ -1,4 +1,8 @@
-//! Small playbooks whose steps can be counted.
+//! Small playbooks whose steps can be counted, and the files of the shipped ones.
+
+use std::fs;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::Path;
 
 /// A step that leaves a line and a file, is looked at, and can be undone.
 pub fn step(name: &str, more: &str) -> String {
@@ -48,14 +52,33 @@ pub fn one_node(steps: &[&str]) -> String {
     )
 }
 
-/// Parses a playbook that may include the shell files of the shipped ones.
+/// The files that a shipped playbook includes by their path below `playbooks/`.
+pub fn shipped_includes(name: &str) -> Vec<String> {
+    let text = fs::read_to_string(crate::project().join(format!("playbooks/{name}.toml"))).expect("it is shipped");
+    let (_, rest) = text.split_once("\ninclude = [").expect("it includes files");
+    let (list, _) = rest.split_once(']').expect("the list ends");
+    list.split('"').skip(1).step_by(2).filter(|file| file.contains('/')).map(String::from).collect()
+}
+
+/// Copies these files to the folder that has a copy of the playbook.
+pub fn copy_included(name: &str, folder: &Path) {
+    for file in shipped_includes(name) {
+        let copy = folder.join(&file);
+        let parent = copy.parent().expect("it is in a folder");
+        fs::DirBuilder::new().recursive(true).mode(0o755).create(parent).expect("the folder is ours");
+        fs::copy(crate::project().join("playbooks").join(&file), &copy).expect("it is shipped");
+        fs::set_permissions(copy, fs::Permissions::from_mode(0o644)).expect("the copy is ours");
+    }
+}
+
+/// Parses a playbook that may include the files of the shipped ones.
 pub fn parse_shipped(
     name: &str,
     text: &[u8],
     problems: &mut hawiz_core::problem::Problems,
 ) -> Option<hawiz_playbook::playbook::Playbook> {
     let folder = crate::project().join("playbooks");
-    let find = &mut |_: &str, name: &str| match std::fs::read(folder.join(if name == "routes" {
+    let find = &mut |_: &str, name: &str| match fs::read(folder.join(if name == "routes" {
         "routes/routes.toml"
     } else {
         name

@@ -143,14 +143,15 @@ with_fault() {
   undo.none = "a test"
 END
   shift
+  impatient='s/+ 30))/+ 2))/; s/max_lag + 20/2/; s/^  within = "[36]0s"/  within = "1s"/'
   awk -v "step=$dir/fault.step" '/\[\[deactivate.step\]\]/ && !seen++ { while ((getline line <step) > 0) print line } 1' "$playbook" |
-    sed 's/+ 30))/+ 2))/; s/max_lag + 20/2/; s/^  within = "[36]0s"/  within = "1s"/' >"$dir/fault.toml"
+    sed "$impatient" >"$dir/fault.toml"
   functions=${playbook%.toml}
   cp -r "${playbook%/*}/guard" "${playbook%/*}/node" "$dir"
-  for file in "$functions"/*.sh; do
+  for file in "$functions"/*.sh "$functions"/*.toml; do
     [ -e "$file" ] || continue
     mkdir -p "$dir/${functions##*/}"
-    sed 's/+ 30))/+ 2))/; s/max_lag + 20/2/' "$file" >"$dir/${functions##*/}/${file##*/}"
+    sed "$impatient" "$file" >"$dir/${functions##*/}/${file##*/}"
   done
   shipped=$playbook playbook=$dir/fault.toml
   "$@"

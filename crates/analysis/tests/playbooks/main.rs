@@ -1,6 +1,8 @@
 //! Tests of the analysis with whole playbooks. They need no build of the program.
 
 mod edit;
+#[path = "../../../testkit/src/joined.rs"]
+mod joined;
 mod mistakes;
 mod mutants;
 mod shipped;

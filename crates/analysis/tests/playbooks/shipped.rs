@@ -1,5 +1,6 @@
 //! The shipped playbooks have no findings, and every run of theirs can be simulated.
 
+use crate::joined::shipped_text;
 use crate::{complaints, parse, read};
 use hawiz_analysis::{Depth, examine};
 
@@ -26,10 +27,9 @@ pub fn systems() -> Vec<(&'static str, String, String)> {
         with("mariadb", "route = 'haproxy'\nhaproxy_backend = 'db'", THIRD),
         with("valkey", DNS, ""),
     ];
-    let playbook =
-        |name| read(&format!("playbooks/{name}.toml")).or_else(|| read(&format!("examples/{name}/{name}.toml")));
+    let playbook = |name| read(&format!("examples/{name}/{name}.toml")).unwrap_or_else(|| shipped_text(name));
     let all = EXAMPLES.map(example).into_iter().chain(others);
-    all.map(|(name, site)| (name, playbook(name).expect("it is shipped"), site)).collect()
+    all.map(|(name, site)| (name, playbook(name), site)).collect()
 }
 
 fn check(depth: Depth) {

@@ -1,0 +1,21 @@
+//! A shipped playbook as one TOML text, for tests that read or edit its steps. The tests of the analysis use this file too.
+
+use std::path::Path;
+
+/// The text of `playbooks/NAME.toml`, followed by the tables of the TOML files that it includes.
+pub fn shipped_text(name: &str) -> String {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../playbooks");
+    let read = |file: &str| std::fs::read_to_string(folder.join(file)).unwrap_or_else(|e| panic!("{file}: {e}"));
+    let (mut main, mut parts) = (String::new(), String::new());
+    for line in read(&format!("{name}.toml")).split_inclusive('\n') {
+        // Each has a line of its own in `include`.
+        match line.strip_prefix("  \"").and_then(|rest| rest.split_once(".toml\",")) {
+            Some((stem, _)) => {
+                let part = read(&format!("{stem}.toml"));
+                parts += &part[part.find("\n[").expect("it has a table")..];
+            }
+            None => main += line,
+        }
+    }
+    main + &parts
+}
