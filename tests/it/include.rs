@@ -183,3 +183,29 @@ fn functions_of_a_shell_file_run_and_their_descriptions_are_outside_the_digests(
     let said = cluster.hawiz(&["validate"]).exits_with(2);
     assert!(said.err.contains("not to be trusted"), "{}", said.err);
 }
+
+#[test]
+fn the_files_of_a_shipped_playbook_are_no_sources_and_do_not_count_for_the_limit() {
+    let cluster = TestCluster::new("");
+    cluster.write_file("hawiz.toml", "playbook = 'playbook.toml'\npeers = 'none'\n[nodes.a]\nvia = ['sh']\n");
+    let plan = |count: usize| {
+        let files = Vec::from_iter((0..count).map(|n| format!("f{n}.sh")));
+        files.iter().for_each(|file| cluster.write_file(file, ""));
+        // Each of these is in another file.
+        let shipped = r#"{ file = "xcat", without = ["runs", "diagnose", "uninstall/standby"] }"#;
+        cluster.playbook(&format!("{HEAD}include = [{shipped}, '{}']\n[functions]\nruns = ':'\n", files.join("', '")));
+        cluster.hawiz(&["plan", "uninstall", "--on", "a", "--set", "vip=192.0.2.1", "--format", "json"])
+    };
+    let out = plan(30).exits_with(0).prints("xcat.toml (in hawiz)").out;
+    assert_eq!(out.matches(" (in hawiz)").count(), 1, "{out}");
+    plan(31).exits_with(2).prints("more than 30 files");
+}
+
+#[test]
+fn an_included_file_may_depend_on_the_input_guard_of_the_playbook() {
+    let cluster = TestCluster::new(&format!(
+        "{HEAD}include = ['routes', 'part.toml']\n[inputs]\nguard = {{ default = 'a', prompt = 'Guard' }}\n"
+    ));
+    cluster.write_file("part.toml", &format!("{HEAD}{}if.guard = 'a'\n", stage("extra", "Extra")));
+    cluster.hawiz(&["validate", "playbook.toml"]).exits_with(0);
+}

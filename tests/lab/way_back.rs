@@ -61,8 +61,7 @@ fn script_of<'t>(step: &'t mut Table, key: &str) -> Option<&'t mut String> {
 
 /// Writes the copy. Returns its path, and the name of each step by its number.
 fn with_hooks(name: &str, folder: &Path) -> (PathBuf, Vec<String>) {
-    let shipped = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks");
-    let mut playbook: Table = fs::read_to_string(shipped.join(format!("{name}.toml"))).unwrap().parse().unwrap();
+    let mut playbook: Table = testkit::shipped_text(name).parse().unwrap();
     let mut names = Vec::new();
     // The engine compares the text of the proofs with that of other checks.
     let procedures = playbook.iter_mut().filter(|(name, _)| !["inactive", "status", "setup"].contains(&name.as_str()));
@@ -76,10 +75,7 @@ fn with_hooks(name: &str, folder: &Path) -> (PathBuf, Vec<String>) {
             step["name"].as_str().unwrap()
         ));
     }
-    if shipped.join(name).exists() {
-        let functions = [name, "guard", "node"].map(|name| shipped.join(name));
-        assert!(Command::new("cp").arg("-r").args(functions).arg(folder).status().unwrap().success());
-    }
+    testkit::copy_included(name, folder);
     let path = folder.join(format!("{name}.toml"));
     fs::write(&path, playbook.to_string()).unwrap();
     (path, names)

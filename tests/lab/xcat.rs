@@ -178,6 +178,7 @@ fn inside_a_host_that_took_over_its_name_hawiz_still_acts_on_that_host() {
     let copy = |from: &Path, to: &Path| std::fs::copy(from, to).expect("a file of ours can be copied");
     copy(&script("inside.toml"), &etc.join("hawiz.toml"));
     copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/xcat.toml"), &etc.join("playbooks/xcat.toml"));
+    testkit::copy_included("xcat", &etc.join("playbooks"));
     copy(Path::new(env!("CARGO_BIN_EXE_hawiz")), &lab.run.join("xcatmn2/root/usr/local/bin/hawiz"));
     let version = lab.inside("xcatmn2", "hawiz --version");
     if !version.status.success() {

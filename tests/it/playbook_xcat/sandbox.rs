@@ -170,6 +170,7 @@ impl Sandbox {
 
         // The site, and the playbook of this tree.
         put(&below("/site/playbooks/xcat.toml"), include_str!("../../../playbooks/xcat.toml"));
+        testkit::copy_included("xcat", &below("/site/playbooks"));
         let shell = stubs["sh"].as_str().unwrap_or("sh").to_owned();
         let mounts = mounts.into_iter().collect::<Vec<_>>().join("\n");
         Sandbox { dest, scenario: scenario.clone(), mounts, shell, env: Vec::new() }

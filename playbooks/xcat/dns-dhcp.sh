@@ -1,0 +1,105 @@
+# The configuration of DNS and DHCP, which makedns -n and makedhcp -n write anew. units.sh finds their units.
+
+# xcat_configs dns|dhcp: its files on this node
+xcat_configs() {
+  case $1 in
+    dns) set -- /etc/named.conf /etc/bind/named.conf ;;
+    *) set -- /etc/dhcp/dhcpd.conf /etc/dhcpd.conf /etc/dhcp/dhcpd6.conf /etc/kea/kea-dhcp4.conf /etc/kea/kea-dhcp6.conf ;;
+  esac
+  for config in "$@"; do if [ -f "$config" ]; then echo "$config"; fi; done
+}
+
+# xcat_extra_lines FILE OTHER: the first lines of FILE that OTHER lacks, on one line. Comments, brackets, xCAT's keys and its host declarations do not count.
+xcat_extra_lines() {
+  awk '{ gsub(/^[ \t]+|[ \t]+$/, "") } other { has[$0]; next } /^#xCAT host declaration .* start$/, /#xCAT host declaration .* end$/ { next }
+    /^(#|\/\/)|^[][{};,]*$|secret/ || $0 in has { next }
+    ++n <= 3 { printf "%s%s", (n > 1 ? " | " : ""), substr($0, 1, 70) }
+    END { if (n > 3) printf " and %d more", n - 3; if (n) print "" }' other=1 "$2" other=0 "$1"
+}
+
+# xcat_name_own_lines: names what a rebuild may drop. Only a file that hawiz has seen xCAT write can be compared.
+# shellcheck disable=SC1007
+xcat_name_own_lines() {
+  if xcat_serves; then return 0; fi
+  added= unknown=
+  for config in $(xcat_configs dns; xcat_configs dhcp); do
+    if [ ! -e "$config.hawiz-generated" ]; then unknown="$unknown $config"; continue; fi
+    lines=$(xcat_extra_lines "$config" "$config.hawiz-generated")
+    added=$added${lines:+"$config has: $lines. "}
+  done
+  if [ -n "$added" ]; then
+    echo "warning: xCAT writes these files anew on $node, without lines of your own; hawiz keeps copies. $added" >&2
+  elif [ -n "$unknown" ]; then
+    echo "note: xCAT writes$unknown anew on $node, without lines of your own; hawiz keeps copies" >&2
+  fi
+}
+
+# xcat_rebuild dns|dhcp COMMAND...: runs the command. A file that loses lines by it is kept for good.
+xcat_rebuild() {
+  of_kind=$1 code=0
+  shift
+  for config in $(xcat_configs "$of_kind"); do
+    # After a run that broke off, the file itself may be half written.
+    [ ! -e "$config.hawiz-open" ] || continue
+    cp -p "$config" "$config.hawiz-before"
+    _disk_flush "$config.hawiz-before"
+    : >"$config.hawiz-open"
+    _disk_flush "$config.hawiz-open"
+  done
+  "$@" || code=$?
+  for config in $(xcat_configs "$of_kind"); do
+    [ "$code" != 0 ] || cp -p "$config" "$config.hawiz-generated"
+    [ -e "$config.hawiz-open" ] || continue
+    lines=$(xcat_extra_lines "$config.hawiz-before" "$config")
+    if [ -n "$lines" ]; then
+      kept=$config.hawiz-$(date -u +%Y%m%d-%H%M%S)
+      cp -p "$config.hawiz-before" "$kept"
+      _disk_flush "$kept"
+      echo "note: $config no longer has: $lines. Its former text is in $kept" >&2
+    fi
+    _disk_flush "$config" "$config.hawiz-generated"
+    rm "$config.hawiz-open"
+  done
+  return "$code"
+}
+
+# xcat_unbuild dns|dhcp: puts the files back as they were before xcat_rebuild
+xcat_unbuild() {
+  for config in $(xcat_configs "$1"); do
+    if [ -e "$config.hawiz-before" ]; then _disk_overwrite "$config" "$config.hawiz-before"; fi
+  done
+}
+
+# xcat_needs_rebuild UNIT: a server that has served clients before the activation keeps its configuration
+xcat_needs_rebuild() { case $xcat_ran in serves*",$1,"*) echo "$1 serves clients already"; return 1 ;; esac; }
+
+# _xcat_dhcp_unit: prints the unit of the DHCP server that xCAT uses: ISC's dhcpd or Kea.
+# shellcheck disable=SC2018,SC2019
+_xcat_dhcp_unit() {
+  backend=$(xcat_site dhcpbackend)
+  backend=$(echo "${backend%%[!a-zA-Z]*}" | tr A-Z a-z)
+  if [ "${backend:-auto}" = auto ]; then                  # xCAT before 2.18 has no such module, and only ISC's dhcpd
+    backend=$(perl -I"$XCATROOT/lib/perl" -MxCAT::DHCP::Backend -e 'print xCAT::DHCP::Backend->default_backend' 2>/dev/null) || backend=
+  fi
+  servers=$(xcat_unit dhcpd)
+  case $backend in kea) chosen=$(echo "$servers" | grep kea) ;; isc) chosen=$(echo "$servers" | grep -v kea) ;; *) chosen=$servers ;; esac || :
+  chosen=${chosen:-$(echo "$units" | grep dhcp || echo dhcpd)}
+  echo "$chosen" | head -n 1
+}
+
+# _xcat_needs_makedns: whether DNS is to be configured. That needs a domain, and the long name of the virtual IP.
+_xcat_needs_makedns() {
+  xcat_needs_rebuild "$dns_unit" || exit 1
+  if [ "$site_domain" = none ]; then echo "xCAT's site table has no domain"; exit 1; fi
+  names=$(names_of "$vip")
+  for n in $names; do if [ "$n" = "$vip_name.$site_domain" ]; then exit 0; fi; done
+  echo "$vip is not called $vip_name.$site_domain"
+  echo "note: DNS is left out. Add $vip_name.$site_domain to the line of $vip in /etc/hosts, then run makedns -n" >&2
+  exit 1
+}
+
+# _xcat_undo_makedhcp: stops the units of DHCP that did not run before. After makedhcp -n, it also restores their configuration.
+# shellcheck disable=SC2046
+_xcat_undo_makedhcp() {
+  xcat_stop_started "$dhcp_unit" $(xcat_units | awk '$1 != "dns" && $3 != "inactive" { print $2 }'); [ "$flag" = -a ] || xcat_unbuild dhcp
+}

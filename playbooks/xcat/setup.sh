@@ -1,0 +1,165 @@
+# The checks of `setup`. Each one that refuses names the cause and the remedy.
+
+# xcat_certified [ROOT]: the short name that xCAT's certificate is made out to
+xcat_certified() { awk '/Subject:/ { sub(/.*CN *= */, ""); sub(/[.,\/ ].*/, ""); print; exit }' "${1-}/etc/xcat/cert/server-cert.pem" 2>/dev/null; }
+
+# inputs_fit: what a node's own disk or a label would make true by mistake
+inputs_fit() {
+  if [ "$shared" = / ]; then
+    echo "shared = \"/\" is this node's own disk. Name the mount point of the shared file system, as /HA" >&2
+    return 1
+  fi
+  case $nic in
+    *:*) echo "nic = \"$nic\" is a label, no interface. Write nic = \"${nic%%:*}\" and label = \"$nic\"" >&2; return 1 ;;
+  esac
+}
+
+# _xcat_no_mounts_below: fails if something is mounted inside a directory that is to be moved.
+_xcat_no_mounts_below() {
+  folder=/etc/xcat
+  if [ "$db" != sqlite ]; then folder=$(xcat_db_dir); fi
+  for d in $dirs "$folder"; do
+    if echo "$mounts" | grep -qxF -e "$d" || xcat_linked "$d"; then continue; fi
+    inside=$(awk -v top="$d/" 'index($2, top) == 1 { print $2; exit }' /proc/mounts)
+    if [ -n "$inside" ]; then
+      echo "$inside is a mount point, and $d is to be moved. Unmount it, and mount it again on each node after the setup" >&2
+      exit 1
+    fi
+  done
+}
+
+# _xcat_engine_fits: fails if xCAT is set to another database than the site file names.
+_xcat_engine_fits() {
+  file=$(xcat_root /etc/xcat)/etc/xcat/cfgloc
+  engine=$(engine_of "$file")
+  if [ "$engine" = "$db" ]; then echo "$file says $engine"; exit 0; fi
+  case $db in postgresql) switch="pgsqlsetup -i" ;; mariadb) switch="mysqlsetup -i" ;; *) switch="xCAT's own way back" ;; esac
+  echo "$file says $engine, and the site file db = \"$db\". Switch xCAT ($switch; lsxcatd -d says what it has then), or change the site file" >&2
+  exit 1
+}
+
+# _xcat_db_folders: prints the directory of the database and that of its configuration. Fails if this node cannot use them.
+_xcat_db_folders() {
+  folder=$(xcat_db_dir) conf=$db_conf
+  if echo "$mounts" | grep -qxF -e "$folder"; then
+    if [ "$folder" != "$db_dir" ]; then echo "$folder is one of the mounts. Write db_dir = \"$folder\" into the site file" >&2; exit 1; fi
+    if on_mount "$folder" >/dev/null 2>&1 && has_files "$folder"; then xcat_db_fits; fi
+  else
+    if [ ! -L "$folder" ] && [ -d "$folder" ] && [ "$(stat -c %d "$folder")" != "$(stat -c %d "$folder/..")" ]; then
+      echo "$folder is a mount point and cannot become a link. If it is shared storage, name it in mounts = [...]" >&2
+      exit 1
+    fi
+    xcat_db_fits "$(xcat_root "$folder")"
+  fi
+  if [ "$db" = postgresql ]; then
+    both=$(xcat_pg_folders)
+    conf=${conf:-${both#* }}
+    case $conf/ in "$folder"/*) file=$(xcat_root "$folder")$conf/pg_hba.conf ;; *) file=$conf/pg_hba.conf ;; esac
+    if [ ! -f "$file" ] && ! echo "$mounts" | grep -qxF -e "$folder"; then
+      echo "there is no $file. Name its folder in the site file: db_conf = \"...\"" >&2
+      exit 1
+    fi
+  fi
+  echo "$folder ${conf:-none}"
+}
+
+# _xcat_can_copy: fails if rsync is missing, or if the share is too small or does not belong to root.
+_xcat_can_copy() {
+  need=0 folder=/etc/xcat
+  if [ "$db" != sqlite ]; then folder=$(xcat_db_dir); fi
+  for d in $(printf '%s\n%s\n' "$dirs" "$folder" | sort -u); do
+    if echo "$mounts" | grep -qxF -e "$d" || xcat_copied "$d"; then continue; fi
+    command -v rsync >/dev/null || { echo "there is no rsync on $node: install it" >&2; exit 1; }
+    if [ "$(stat -L -c %u "$shared")" != 0 ]; then
+      echo "$shared does not belong to root, so the copies may not keep their owners. Export it with no_root_squash; chown root $shared" >&2
+      exit 1
+    fi
+    need=$((need + $(du -sk "$d/" | cut -f 1)))
+    if [ -d "$shared$d.hawiz-part" ]; then need=$((need - $(du -sk "$shared$d.hawiz-part" | cut -f 1))); fi
+  done
+  free=$(df -Pk "$shared" | awk 'END { print $4 }')
+  [ "$need" -le "$free" ] || { echo "the data needs $((need / 1024)) MiB, and $shared has $((free / 1024)) MiB free" >&2; exit 1; }
+}
+
+# _xcat_permanent_address: prints this node's own address, then that and the virtual IP as pg_hba.conf writes them.
+# shellcheck disable=SC2086
+_xcat_permanent_address() {
+  case $vip in *:*) bits=128 ;; *) bits=32 ;; esac
+  found=$(xcat_own_address)
+  own=${found% *}
+  if [ -z "$own" ]; then
+    echo "none but $vip. Write one into the interface's file (ifcfg-$nic: BOOTPROTO=static, IPADDR=..., NETMASK=..., ONBOOT=yes)," \
+      "log in by it and restart the network; \`ip addr show $nic\` has both then" >&2
+    exit 1
+  fi
+  if [ "$prefix" -lt "${found#* }" ]; then
+    echo "prefix = $prefix would send a larger network to $nic than $own/${found#* } does. Write prefix = ${found#* } into the site file" >&2
+    exit 1
+  fi
+  files=$(boot_files)
+  if [ -n "$files" ] && ! grep -rqwF -e "$own" $files; then
+    echo "note: $own is in none of the files that this node reads at boot, as ifcfg-$nic (IPADDR=$own, ONBOOT=yes)." \
+      "Unless something else gives it, the node cannot be reached after a restart" >&2
+  fi
+  echo "$own $own/$bits $vip/$bits"
+}
+
+# _xcat_certificate_names: prints the short and the long name that the virtual IP gets from xCAT's certificate.
+_xcat_certificate_names() {
+  root=$(xcat_root /etc/xcat)
+  name=$(xcat_certified "$root") || name=
+  # Storage that is mounted later may have another certificate.
+  if [ -n "$hostname" ] && echo "$mounts" | grep -qx /etc/xcat && ! on_mount /etc/xcat >/dev/null 2>&1; then name=$hostname; fi
+  if [ -z "$name" ]; then echo "$root/etc/xcat/cert/server-cert.pem is missing or names nobody. xcatconfig -c makes it" >&2; exit 1; fi
+  if [ "${hostname:-$name}" != "$name" ]; then
+    echo "it is made out to $name, not $hostname. Remove hostname from the site file, or write hostname = \"$name\"" >&2
+    exit 1
+  fi
+  other=$(awk -v name="$name" -v moving="$vip" '{ l = $0; sub(/#.*/, "") } $1 != moving && ($1 ~ /:/) == (moving ~ /:/) {
+    for (i = 2; i <= NF; i++) if (tolower($i) == tolower(name)) { print l; exit } }' /etc/hosts)
+  if [ -n "$other" ]; then
+    echo "it is made out to $name, so $vip gets that name, but /etc/hosts has \"$other\". Rename that host (as $name-own)." \
+      "If the cluster's data is on another node, set up that node first" >&2
+    exit 1
+  fi
+  long=$domain
+  if [ "$domain" = cluster.com ]; then
+    if [ -z "$root" ] && runs xcatd && site=$(lsdef -t site -i domain 2>/dev/null); then long=$(echo "$site" | sed -n 's/^ *domain=//p')
+    else long=$(sed -n 's/^domain //p' "$root/etc/xcat/hawiz-tables" 2>/dev/null) || long=; fi
+    long=${long:-$(names_of "$vip" | sed -n "s/^$name\.//p" | head -n 1)}
+  fi
+  echo "$name $name.${long:-$domain}"
+}
+
+# _xcat_db_host_fits: fails if cfgloc names this node itself, or if MariaDB admits neither xCAT nor root.
+_xcat_db_host_fits() {
+  file=$(xcat_root /etc/xcat)/etc/xcat/cfgloc cfg_host=
+  xcat_db_read "$file"
+  if [ "$cfg_host" = "$own_address" ] || { [ "$cfg_host" != "$xcat_name" ] && names_of "$own_address" | grep -qxF -e "$cfg_host"; }; then
+    echo "$file names $cfg_host, this node itself, so no other node could take over. If the cluster's data is on another node, set up" \
+      "that node first. Otherwise write host=$vip there" >&2
+    exit 1
+  fi
+  if [ "$db" = mariadb ] && [ "$file" = /etc/xcat/cfgloc ] && runs mariadb && ! xcat_mysql -u root -e 'select 1' >/dev/null 2>&1; then
+    todo="GRANT ALL ON xcatdb.* TO 'xcatadmin'@'ADDRESS' IDENTIFIED BY '(as in $file)'"
+    xcat_db_admits || { echo "MariaDB admits neither xCAT nor root. Run for the own address of each node: $todo" >&2; exit 1; }
+    echo "note: root cannot log in to MariaDB, so hawiz cannot admit other nodes. Run for the own address of each: $todo" >&2
+  fi
+}
+
+# _xcat_standby_name: prints the host name of this node as a standby; `none` if it has only that of the virtual IP.
+_xcat_standby_name() {
+  n=$(self_name)
+  case $n in "$xcat_name" | "$xcat_long_name") echo none ;; *) echo "$n" ;; esac
+  n=$(boots_as)
+  case $n in
+    "$xcat_name" | "$xcat_long_name")
+      echo "note: this node boots with the name of $vip. \`hostnamectl set-hostname NAME\` gives it one of its own" >&2 ;;
+  esac
+}
+
+# _xcat_trusts_name: whether the policy table has the name of the virtual IP.
+_xcat_trusts_name() {
+  names=$(lsdef -t policy -i name)
+  printf '%s\n' "$names" | awk -v want="name=$xcat_name" '{ sub(/^ +/, "") } $0 == want { ok = 1 } END { exit !ok }'
+}

@@ -1,0 +1,179 @@
+# Finds the units of DNS, DHCP and the console server under the names that they have on this node.
+
+# xcat_units: the units of DNS and DHCP on this node, as lines `KIND UNIT STATE BOOT WHY`. KIND is dns, dhcp, or helper for what makedhcp
+# starts beside the server. WHY is `listed` in `units`, `instead` of a listed one that the node lacks, or `besides`.
+# shellcheck disable=SC2086,SC2116
+xcat_units() {
+  command -v systemctl >/dev/null 2>&1 || return 0
+  asked=
+  for u in $units; do
+    case $u in
+      named* | bind9*) asked="$asked $u named bind9" ;;
+      *dhcp*) asked="$asked $u dhcpd isc-dhcp-server kea-dhcp4 kea-dhcp4-server dhcpd6 isc-dhcp-server6 kea-dhcp6 kea-dhcp6-server"
+        asked="$asked kea-dhcp-ddns kea-dhcp-ddns-server kea-ctrl-agent" ;;
+    esac
+  done
+  [ -n "$asked" ] || return 0
+  shown=$(systemctl show -p Id,Names,LoadState,ActiveState,UnitFileState $asked) || return 126
+  printf '%s\n\n' "$shown" | awk -F = -v units=" $(echo $units) " '
+    NF { is[$1] = $2; next }
+    is["LoadState"] == "loaded" && !(is["Id"] in seen) {
+      seen[is["Id"]]; unit[++n] = is["Id"]; sub(/\.service$/, "", unit[n])
+      kind[n] = unit[n] ~ /^(named|bind9)/ ? "dns" : unit[n] ~ /6|ddns|agent/ ? "helper" : "dhcp"
+      state[n] = is["ActiveState"] " " (is["UnitFileState"] == "" ? "-" : is["UnitFileState"])
+      m = split(is["Names"], name, " ")
+      for (i = 1; i <= m; i++) {
+        short = name[i]; sub(/\.service$/, "", short)
+        if (index(units, " " short " ") || index(units, " " name[i] " ")) { listed[n]; covered[kind[n]] }
+      }
+    }
+    { split("", is) }
+    END { for (i = 1; i <= n; i++) print kind[i], unit[i], state[i], (i in listed ? "listed" : kind[i] == "helper" || kind[i] in covered ? "besides" : "instead") }'
+}
+
+# xcat_others CONDITION: the units of xcat_units that `units` does not list and for which the awk condition holds, with commas; `none` if
+# there are none
+xcat_others() {
+  present=$(xcat_units) || return 126
+  printf '%s\n' "$present" | awk 'NF && $5 != "listed" && ('"$1"') { printf "%s%s", (n++ ? "," : ""), $2 } END { print (n ? "" : "none") }'
+}
+
+# xcat_others_running: prints the running units of DNS and DHCP that `units` does not list.
+# shellcheck disable=SC2016
+xcat_others_running() { xcat_others '$3 != "inactive" && $3 != "failed"'; }
+
+# xcat_others_at_boot: prints the enabled units of DNS and DHCP that `units` does not list. systemd has no state of its own for an init
+# script, as Debian's isc-dhcp-server is; `is-enabled` asks its links.
+# shellcheck disable=SC2016
+xcat_others_at_boot() {
+  candidates=$(xcat_others '$4 ~ /^(enabled|generated)/') || return 126
+  enabled=$(for u in $(echo "$candidates" | tr , ' '); do
+    if [ "$u" != none ] && systemctl is-enabled -q "$u" 2>/dev/null; then echo "$u"; fi
+  done | paste -s -d , -)
+  echo "${enabled:-none}"
+}
+
+# xcat_running_not_at_boot: xCAT's units that run, and that are disabled
+xcat_running_not_at_boot() {
+  others=$(xcat_others_running) || return 126
+  for u in $units conserver goconserver $(echo "$others" | tr , ' '); do
+    if runs "$u" && systemctl is-enabled "$u" 2>/dev/null | grep -qx disabled; then echo "$u"; fi
+  done
+}
+
+# xcat_guard_files: the files of the boot guards, the drop-ins first
+xcat_guard_files() {
+  for of in xcat xcat-dhcp xcat-dns; do
+    for file in /etc/systemd/system/*.d/"50-hawiz-guard-$of.conf" "/etc/systemd/system/hawiz-guard-$of.service" "/etc/hawiz/guard/$of"; do
+      if [ -e "$file" ]; then echo "$file"; fi
+    done
+  done
+}
+
+# xcat_none FUNCTION: is its list empty?
+xcat_none() { left=$("$1") || return 126; echo "$left"; [ "$left" = none ]; }
+
+# xcat_stop_started UNIT...: stops those that did not run before the activation
+xcat_stop_started() { for u in "$@"; do case $xcat_ran in *",$u,"*) ;; *) systemctl stop "$u" ;; esac; done; }
+
+# xcat_unit UNIT: the units that do its work on this node, one a line, a running one first; nothing if the node has none
+xcat_unit() {
+  case $1 in named* | bind9*) of_kind=dns ;; *6* | *ddns*) of_kind= ;; *dhcp*) of_kind=dhcp ;; *) of_kind= ;; esac
+  if [ -z "$of_kind" ] || ! command -v systemctl >/dev/null 2>&1; then xcat_installed "$1"; return; fi
+  present=$(xcat_units) || return 126
+  printf '%s\n' "$present" | awk -v kind="$of_kind" '$1 == kind { print ($3 != "active") ($5 != "listed"), $2 }' | sort -s -k 1,1 | cut -d ' ' -f 2
+}
+
+# xcat_installed UNIT...: those that the node has, one a line
+xcat_installed() {
+  for u in "$@"; do
+    if command -v systemctl >/dev/null 2>&1; then
+      load=$(systemctl show -p LoadState "$u") || return 126
+      if [ "$load" = LoadState=loaded ]; then echo "$u"; fi
+    elif [ -x "/etc/init.d/$u" ]; then echo "$u"; fi
+  done
+}
+
+# runs UNIT: is it running? (for the two console servers, where which one runs is noted)
+runs() {
+  if command -v systemctl >/dev/null 2>&1; then systemctl is-active -q "$1"
+  elif command -v rc-service >/dev/null 2>&1; then rc-service "$1" status >/dev/null 2>&1
+  else service "$1" status >/dev/null 2>&1; fi
+}
+
+# _xcat_last_console: prints the console server to start, or `none`, and where that is noted.
+_xcat_last_console() {
+  unit=$console why="asked for"
+  if [ "$unit" = auto ]; then
+    note=/etc/xcat/hawiz-console lock=/etc/xcat/console.lock
+    if [ -f "$note" ] && ! [ "$lock" -nt "$note" ]; then
+      why=$note
+      read -r unit rest <"$note" || :
+    elif [ -f "$lock" ]; then                             # xcatha.py keeps a line of `ps -ef` in it
+      why=$lock
+      read -r user pid parent c start tty time unit rest <"$lock" || :
+      unit=${unit##*/}
+    else
+      unit=none why="nothing noted in /etc/xcat"
+    fi
+  fi
+  case $unit in
+    conserver | goconserver | none) echo "$unit ($why)" ;;
+    *) echo "$why names no console server: $unit" >&2; exit 1 ;;
+  esac
+}
+
+# _xcat_running_console: prints the console server that runs, or `none`.
+_xcat_running_console() {
+  for unit in goconserver conserver; do
+    if runs "$unit"; then echo "$unit"; exit 0; fi
+  done
+  # A deactivation that broke off has stopped it already.
+  if [ "$(xcat_noted state) $(xcat_noted by)" = "final $node" ] && [ -s /etc/xcat/hawiz-console ]; then cat /etc/xcat/hawiz-console; exit 0; fi
+  echo none
+}
+
+# _xcat_units_before: prints the units that run before the activation, then the units of DNS, the web server and the clock.
+_xcat_units_before() {
+  present=$(xcat_units)
+  running=$(printf '%s\n' "$present" | awk '$3 == "active" { printf ",%s", $2 }')
+  for u in conserver goconserver; do if runs "$u"; then running=$running,$u; fi; done
+  dns=$(xcat_unit named | head -n 1) web=$(xcat_installed httpd apache2 | head -n 1) time=$clock
+  if [ "$clock" = ntpd ]; then
+    clocks=$(xcat_installed ntpd chronyd chrony ntpsec ntp systemd-timesyncd)
+    time=$(for u in $clocks; do if [ "$u" = ntpd ] || runs "$u"; then echo "$u"; fi; done; echo "$clocks")
+    time=$(echo "${time:-ntpd}" | head -n 1)
+  fi
+  if xcat_serves; then running=serves$running; fi
+  echo "$running, ${dns:-named} ${web:-none} $time"
+}
+
+# _xcat_stop_xcatd: stops xcatd, and the units of DNS and DHCP that did not run before the activation.
+# shellcheck disable=SC2046
+_xcat_stop_xcatd() {
+  if command -v systemctl >/dev/null 2>&1; then systemctl stop xcatd; else service xcatd stop; fi
+  # When xcatd starts, it starts the DHCP server too.
+  xcat_stop_started $(xcat_units | awk '$3 != "inactive" { print $2 }')
+}
+
+# _xcat_others_guarded: fails if a unit of DNS or DHCP that `units` does not list has no boot guard.
+_xcat_others_guarded() {
+  others=$(xcat_others 1)
+  for u in $(echo "$others" | tr , ' '); do
+    case $u-$(systemctl show -p Requires "$u") in
+      none-* | *hawiz-guard-xcat*) ;;
+      *) echo "$u has no boot guard. Run: hawiz run boot-guard --on $node" >&2; exit 1 ;;
+    esac
+  done
+}
+
+# _xcat_last_log: prints the state of the first unit that does not run, and the end of its log.
+# shellcheck disable=SC2086
+_xcat_last_log() {
+  for unit in $(xcat_installed $units "$db"); do
+    if runs "$unit"; then continue; fi
+    echo "$unit is $(systemctl is-active "$unit"); the end of journalctl -u $unit:"
+    journalctl -q -n 20 -o cat -u "$unit" | grep -aivE 'passw|secret' | tail -n 4
+    break
+  done | sed 's/^/note: /' >&2
+}
