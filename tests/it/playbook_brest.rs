@@ -489,7 +489,8 @@ fn servers_whose_service_was_stopped_return_though_they_are_the_majority() {
 /// The shipped playbook with the waits for what never comes cut short.
 fn impatient(zone: &Zone) {
     let shipped = format!("{}/playbooks/brest.toml", env!("CARGO_MANIFEST_DIR"));
-    let text = std::fs::read_to_string(&shipped).expect("it is shipped");
+    testkit::copy_included("brest", &zone.cluster.dir);
+    let text = testkit::shipped_text("brest");
     let text = ["3m", "60s", "20s"].iter().fold(text, |text, wait| text.replace(&format!("= \"{wait}\""), "= \"1s\""));
     zone.cluster.write_file("impatient.toml", &text);
     let site = std::fs::read_to_string(zone.cluster.dir.join("hawiz.toml")).expect("it was written");

@@ -16,10 +16,9 @@ newer_than apache2 file
 "#;
 
 fn verdict(delay: &str, link: &str, age: &str) -> (Option<i32>, String) {
-    let playbook: toml::Table = include_str!("../../../playbooks/brest.toml").parse().expect("it is TOML");
-    let body = playbook["functions"]["newer_than"].as_str().expect("a function is text");
+    let functions = include_str!("../../../playbooks/brest/server.sh");
     let cluster = TestCluster::new("");
-    let script = format!("newer_than() {{\n{body}}}{UNIT}");
+    let script = format!("{functions}{UNIT}");
     let out = Command::new("sh").args(["-euc", &script, "sh", delay, link, age]).current_dir(&cluster.dir).output();
     let out = out.expect("there is a shell");
     (out.status.code(), String::from_utf8_lossy(&[out.stdout, out.stderr].concat()).trim().to_string())
