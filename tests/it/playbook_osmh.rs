@@ -501,7 +501,8 @@ fn validate(site: &str, more: &[&str]) -> (i32, String) {
 fn without_functions(md: &str) -> String {
     let head = md.find("First, in every shell").and_then(|a| Some((a, a + md[a..].find("\n## ")?)));
     let text = head.map_or(md.to_string(), |(a, b)| format!("{}{}", &md[..a], &md[b + 1..]));
-    let keep = |l: &&str| !["- site: ", "- playbook: ", "- plan: "].iter().any(|d| l.starts_with(d));
+    let keep =
+        |l: &&str| !["- site: ", "- playbook: ", "- included playbook: ", "- plan: "].iter().any(|d| l.starts_with(d));
     text.lines().filter(keep).map(|l| format!("{l}\n")).collect()
 }
 
@@ -579,8 +580,12 @@ fn the_shipped_site_and_playbook_are_in_order_whatever_the_load_balancer() {
         )
     );
     let (code, said) = validate("examples/osmh/hawiz.toml", &[]);
-    let wanted = "examples/osmh/hawiz.toml: this site file is in order\nplaybooks/osmh.toml: this playbook is in order\n\
-                  playbooks/osmh.de.toml: this translation is in order\n14 procedures can be planned\n";
-    assert_eq!((code, said.as_str()), (0, wanted));
+    let in_order = |file| format!("playbooks/{file}: this playbook is in order\n");
+    let parts: String = testkit::shipped_includes("osmh").into_iter().map(in_order).collect();
+    let wanted = format!(
+        "examples/osmh/hawiz.toml: this site file is in order\nplaybooks/osmh.toml: this playbook is in order\n\
+         {parts}playbooks/osmh.de.toml: this translation is in order\n14 procedures can be planned\n"
+    );
+    assert_eq!((code, said), (0, wanted));
     assert_eq!(BACKENDS.len(), 3);
 }

@@ -25,18 +25,18 @@ fn setup(site: &Site, code: i32) -> String {
 
 /// From now on `setup` wants other lines in HAProxy's configuration.
 fn change_configuration(site: &Site) {
-    playbook(site, "retries 3", "retries 4");
+    edit(site, "osmh/haproxy.sh", "retries 3", "retries 4");
     profile_stays(site);
 }
 /// Nobody need be asked what becomes of the profile.
 pub fn profile_stays(site: &Site) {
     let by_hand = "undo.manual = \"In OS Management Hub delete the profile {profile}.\"";
-    playbook(site, by_hand, "undo.none = \"it may stay\"");
+    edit(site, "playbook.toml", by_hand, "undo.none = \"it may stay\"");
 }
-fn playbook(site: &Site, from: &str, to: &str) {
-    let before = fs::read_to_string(site.cluster.dir.join("playbook.toml")).expect("it was written");
+fn edit(site: &Site, file: &str, from: &str, to: &str) {
+    let before = fs::read_to_string(site.cluster.dir.join(file)).expect("it was written");
     assert!(before.contains(from));
-    site.cluster.playbook(&before.replace(from, to));
+    site.cluster.write_file(file, &before.replace(from, to));
 }
 
 fn count_calls(site: &Site, verb: &str) -> usize {

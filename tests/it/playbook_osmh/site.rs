@@ -193,9 +193,8 @@ impl Site {
         let n = COUNT.fetch_add(1, Ordering::Relaxed);
         let dir = std::env::temp_dir().join(format!("hz-osmh-{}-{n}", std::process::id()));
         fs::create_dir_all(dir.join("bin")).expect("a folder of our own");
-        let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-        let playbook = fs::read_to_string(root.join("playbooks/osmh.toml")).expect("the playbook is shipped");
-        let mut cluster = TestCluster::new(&playbook);
+        let mut cluster = TestCluster::new(&testkit::shipped_text("osmh"));
+        testkit::copy_included("osmh", &cluster.dir);
         cluster.env.push(("PATH".into(), format!("{}:{}", dir.join("bin").display(), path())));
         let mut site = Site { cluster, dir, ports: ports(), stations: Vec::new() };
         site.tools();
