@@ -276,19 +276,11 @@ fn taplo_accepts_with_the_schema_what_hawiz_reads_and_refuses_what_is_misshapen(
         let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("it is shipped");
         (path.replace('/', "-"), text)
     };
-    playbooks.extend(
-        [
-            "playbooks/mariadb.toml",
-            "playbooks/osmh.toml",
-            "playbooks/postgres.toml",
-            "playbooks/rhel-ha-aws.toml",
-            "playbooks/valkey.toml",
-            "playbooks/xcat.toml",
-            "examples/demo/demo.toml",
-            "examples/first/first.toml",
-        ]
-        .map(shipped),
-    );
+    for name in ["mariadb", "osmh", "postgres", "rhel-ha-aws", "valkey", "xcat"] {
+        let parts = testkit::shipped_includes(name).into_iter().filter(|file| file.ends_with(".toml"));
+        playbooks.extend(parts.chain([format!("{name}.toml")]).map(|file| shipped(&format!("playbooks/{file}"))));
+    }
+    playbooks.extend(["examples/demo/demo.toml", "examples/first/first.toml"].map(shipped));
     sites.extend(
         ["examples/demo/hawiz.toml", "examples/first/hawiz.toml", "examples/rhel-ha-aws/hawiz.toml"].map(shipped),
     );

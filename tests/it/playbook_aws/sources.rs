@@ -110,7 +110,9 @@ fn nodes_are_made_of_the_installation_dvd() {
     let shipped = concat!(env!("CARGO_MANIFEST_DIR"), "/playbooks/rhel-ha-aws.toml");
     let read = |path: &Path| std::fs::read_to_string(path).expect("the file is there");
     let kvm = cluster.dir.join("kvm").display().to_string();
-    cluster.write_file("aws.toml", &read(shipped.as_ref()).replace("[ -e /dev/kvm ]", &format!("[ -e '{kvm}' ]")));
+    testkit::copy_included("rhel-ha-aws", &cluster.dir);
+    let playbook = testkit::shipped_text("rhel-ha-aws");
+    cluster.write_file("aws.toml", &playbook.replace("[ -e /dev/kvm ]", &format!("[ -e '{kvm}' ]")));
     cluster.write_file("hawiz.toml", &read(&cluster.dir.join("hawiz.toml")).replace(shipped, "aws.toml"));
     let inputs = ["source=iso", "image=DIR/new.qcow2"];
     image(&cluster, &inputs).exits_with(4).prints("switch virtualisation on");

@@ -1,0 +1,70 @@
+# Checks a node before the cluster is created: its address, its subscription and corosync.conf.
+
+# configured: "NAME NODE…" as corosync.conf has it, the nodes sorted
+# shellcheck disable=SC2086
+configured() {
+  conf_text=$(cat /etc/corosync/corosync.conf) || return 126
+  conf_name=$(printf '%s\n' "$conf_text" | awk '$1 == "cluster_name:" { print $2 }')
+  conf_nodes=$(printf '%s\n' "$conf_text" | awk '$1 == "name:" { print $2 }' | sort)
+  echo $conf_name $conf_nodes
+}
+
+# wanted: "NAME NODE…" as the site file has it
+# shellcheck disable=SC2086
+wanted() {
+  wanted_nodes=$(printf '%s\n' $all | sort)
+  echo $cluster $wanted_nodes
+}
+
+# is_packaged_conf: is corosync.conf the one that Debian's package brought?
+is_packaged_conf() {
+  [ -e /etc/corosync/corosync.conf ] || return 1
+  packaged=$(dpkg-query -W -f '${Conffiles}\n' corosync) || return 126
+  packaged=$(printf '%s\n' "$packaged" | awk '$1 == "/etc/corosync/corosync.conf" { print $2 }')
+  conf_sum=$(md5sum </etc/corosync/corosync.conf) || return 126
+  [ "${conf_sum%% *}" = "$packaged" ]
+}
+
+# double_bill WHAT: said before RHEL by the hour is registered with a subscription
+double_bill() {
+  echo "warning: AWS bills RHEL on $1 by the hour, also after it is registered with Red Hat: two bills. With AWS's bill alone: --set subscription=rhui. With your subscription alone: launch new nodes from a golden image or your own, move the data, terminate the old ones."
+}
+
+# _aws_has_own_address: whether this node has the address that the site file gives it.
+# shellcheck disable=SC2086
+_aws_has_own_address() {
+  own=$(ip -o -4 addr show) || exit 126
+  own=$(printf '%s\n' "$own" | awk '{ sub("/.*", "", $4); print $4 }')
+  echo $own
+  printf '%s\n' "$own" | grep -qxF "$node_address"
+}
+
+# _aws_node_billing: prints who is paid for RHEL on this node, and warns of two bills.
+_aws_node_billing() {
+  if ! document=$(imds ../dynamic/instance-identity/document); then
+    echo "its metadata do not say; see Platform details in the AWS console: EC2 > Instances > $node"
+    exit 0
+  fi
+  case $document in
+    *bp-6fa54006*)
+      echo "AWS, by the hour"
+      double_bill "$node" >&2 ;;
+    *) echo "Red Hat, by your own subscription" ;;
+  esac
+}
+
+# _aws_repository_is_enabled: whether redhat.repo enables the repository.
+_aws_repository_is_enabled() {
+  awk -v id="[$repository]" '
+    /^\[/ { ours = $0 == id }
+    ours && /^enabled[[:space:]]*=[[:space:]]*1/ { on = 1 }
+    END { exit !on }' /etc/yum.repos.d/redhat.repo
+}
+
+# _aws_member_resolves: whether the name of a member resolves to its address in the site file.
+_aws_member_resolves() {
+  found=$(getent ahostsv4 "$member") || exit 1
+  found=$(printf '%s\n' "$found" | awk '{ print $1; exit }')
+  echo "$found"
+  [ "$found" = "$member_address" ]
+}

@@ -1,0 +1,134 @@
+# Reads the state and the configuration of the cluster.
+
+# cluster_xml: what the cluster says of itself. 1: it does not run on this node.
+cluster_xml() {
+  cluster_unit=$(systemctl show -p ActiveState pacemaker) || return 126
+  case $cluster_unit in
+    ActiveState=inactive | ActiveState=failed) echo "the cluster does not run on this node" >&2; return 1 ;;
+  esac
+  crm_mon --one-shot --output-as=xml || return 126
+}
+
+# tags NAME "ATTRIBUTE…": a line for each such element on standard input: its attributes, - for one that it has not
+tags() {
+  awk -v RS='>' -v tag="<$1" -v list="$2" '
+    BEGIN { n = split(list, name, " ") }
+    $1 == tag {
+      line = ""
+      for (i = 1; i <= n; i++) {
+        value = "-"
+        at = index($0, " " name[i] "=\"")
+        if (at) {
+          value = substr($0, at + length(name[i]) + 3)
+          value = substr(value, 1, index(value, "\"") - 1)
+        }
+        line = line (i > 1 ? " " : "") value
+      }
+      print line
+    }'
+}
+
+# authenticated NODE…: does pcsd of each accept this node? (By its exit code; what it prints is for the eye.)
+authenticated() { pcs pcsd status "$@"; }
+
+# members: a line a node: NAME, and online, standby, pending, offline or unclean
+members() {
+  members_xml=$(cluster_xml) || return
+  printf '%s\n' "$members_xml" | tags node "name online unclean standby pending" | awk '
+    $2 == "-" { next }
+    $3 == "true" { print $1, "unclean"; next }
+    $2 != "true" { print $1, "offline"; next }
+    $5 == "true" { print $1, "pending"; next }
+    { print $1, $4 == "true" ? "standby" : "online" }'
+}
+
+# state_of NODE: its state in `members`; unknown to a cluster that does not have it
+state_of() {
+  of_members=$(members) || return
+  of_state=$(printf '%s\n' "$of_members" | awk -v n="$1" '$1 == n { print $2 }')
+  echo "${of_state:-unknown}"
+}
+
+# is_member NODE: does it take part, if only on standby?
+is_member() {
+  member_is=$(state_of "$1") || return
+  echo "$1: $member_is"
+  [ "$member_is" = online ] || [ "$member_is" = standby ]
+}
+
+# has_quorum: does the part of the cluster that this node sees have quorum?
+has_quorum() {
+  quorum_xml=$(cluster_xml) || return
+  quorum=$(printf '%s\n' "$quorum_xml" | tags current_dc "with_quorum name")
+  echo "quorum: ${quorum:-"-"}"
+  [ "${quorum%% *}" = true ]
+}
+
+# runs_on RESOURCE: where it runs; nothing when it runs nowhere
+runs_on() {
+  on_xml=$(cluster_xml) || return
+  printf '%s\n' "$on_xml" | awk -v RS='>' -v id=" id=\"$1\"" '
+    $1 == "<resource" {
+      ours = index($0, id) && index($0, " role=\"Started\"") && index($0, " active=\"true\"") &&
+        index($0, " failed=\"false\"") && $0 !~ /\/$/
+    }
+    ours && $1 == "<node" {
+      name = substr($0, index($0, " name=\"") + 7)
+      print substr(name, 1, index(name, "\"") - 1)
+    }
+    $1 == "</resource" { ours = 0 }'
+}
+
+# who_holds: the one node that runs the three addresses
+who_holds() {
+  held_by=
+  for held in privip vip elastic; do
+    held_on=$(runs_on "$held") || return
+    if [ -z "$held_on" ]; then echo "$held runs nowhere" >&2; return 1; fi
+    if [ "${held_by:-$held_on}" != "$held_on" ]; then echo "$held runs on $held_on, the others on $held_by" >&2; return 1; fi
+    held_by=$held_on
+  done
+  echo "$held_by"
+}
+
+# in_cib XPATH: is there such an element in the configuration? It is never shown: the fence device's keys are in there.
+in_cib() {
+  cib_code=0
+  cibadmin --query --xpath "$1" >/dev/null 2>&1 || cib_code=$?
+  case $cib_code in
+    0) ;;
+    105) return 1 ;;
+    *) echo "cibadmin ends with $cib_code" >&2; return 126 ;;
+  esac
+}
+
+# parameter RESOURCE NAME: what the configuration says; nothing when it does not
+parameter() {
+  parameter_code=0
+  parameter_xml=$(cibadmin --query --xpath "//primitive[@id='$1']/instance_attributes/nvpair[@name='$2']" 2>/dev/null) || parameter_code=$?
+  case $parameter_code in
+    0) printf '%s\n' "$parameter_xml" | tags nvpair value ;;
+    105) ;;
+    *) echo "cibadmin ends with $parameter_code" >&2; return 126 ;;
+  esac
+}
+
+# failures_of NAME: what failed on a node, or of a resource
+failures_of() {
+  failed_xml=$(cluster_xml) || return 126
+  printf '%s\n' "$failed_xml" | tags failure "node op_key" | awk -v n="$1" '$1 == n || index($2, n "_") == 1'
+}
+
+# was_fenced NODE: has it been, with success, since the cluster was started?
+was_fenced() {
+  fenced_xml=$(stonith_admin --history "$1" --output-as=xml) || return 126
+  fenced=$(printf '%s\n' "$fenced_xml" | tags fence_event "status action target completed" | awk '$1 == "success" && $2 != "on"')
+  printf '%s\n' "${fenced:-never}" | tail -n 1
+  [ -n "$fenced" ]
+}
+
+# _aws_spare_nodes: prints the online nodes besides the source. Fails if there is none.
+_aws_spare_nodes() {
+  rows=$(members)
+  printf '%s\n' "$rows" | awk -v n="$from" '$1 != n && $2 == "online" { print $1; found = 1 } END { exit !found }'
+}
