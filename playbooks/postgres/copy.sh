@@ -408,3 +408,57 @@ _pg_install_copy() {
   done || return
   sync -f "$pg_data" && mv "$pg_new/PG_VERSION" "$pg_data/" && rm -rf "$pg_new" && _disk_flush "$pg_new"
 }
+
+# _pg_fits_primary: fails if this node has another cluster than the primary, or needs a new copy.
+_pg_fits_primary() {
+  pg_links=$all_pg_shared_link
+  case $(_pg_value "$node" "$all_pg_former_role") in
+    primary)                                              # a second primary must stop in any case
+      at=$(_pg_need_primary)
+      _pg_is_same_cluster "$at" || _pg_can_rejoin ;;
+    standby) _pg_can_rejoin; told=$(_pg_replays) || case $told in *paused*) echo "$told" >&2; exit 1 ;; esac ;;
+    *) _pg_can_rejoin ;;
+  esac
+}
+
+# _pg_needs_crash_recovery: whether the server has crashed, and must recover before it can be rewound.
+_pg_needs_crash_recovery() {
+  if _pg_up; then exit 1; fi
+  state=$(pg_control "Database cluster state")
+  echo "$state"
+  case $state in "shut down"*) exit 1 ;; esac
+  needs=$(_pg_needs) || exit 126
+  [ "$needs" = rewind ]
+}
+
+# _pg_needs_rewind: whether pg_rewind has work to do, by its dry run. Unknown if the node cannot be rewound.
+_pg_needs_rewind() {
+  if _pg_up; then exit 1; fi
+  pg_primary=$(_pg_need_primary) || exit 126
+  if [ -e "$pg_data/backup_label" ] && [ -e "$pg_data/standby.signal" ]; then exit 1; fi      # rewound or copied already
+  needs=$(_pg_needs) || exit 126
+  [ "$needs" != nothing ] || exit 1
+  _pg_can_rejoin || exit 126
+  # A dry run copies all that the rewind would copy. It ends with its next line after this reader has ended.
+  said=$(rewind --dry-run --progress 2>&1 | sed '/rewinding from last common checkpoint/q') || :
+  printf '%s\n' "$said" | tail -n 1
+  case $said in
+    *"no rewind required"*) exit 1 ;;
+    *"rewinding from last common"* | *"shut down cleanly"*) exit 0 ;;
+  esac
+  echo "it cannot be rewound. To copy the primary: hawiz run clone --on $target" >&2
+  exit 126
+}
+
+# _pg_primary_can_spare: fails if the primary's commits would wait for this standby during a copy.
+_pg_primary_can_spare() {
+  pg_links=$all_pg_shared_link
+  follows 2>/dev/null || exit 0
+  waits=$(on_primary "SHOW synchronous_standby_names")
+  names=$(printf '%s\n' "$all_pg_former_role" | while read -r other role; do
+    case $other,$role in "$node",*) ;; *,standby) _pg_value "$other" "$all_pg_standby_names" ;; esac
+  done)
+  _pg_sync_is_met "$waits" "$names" && exit 0
+  echo "its commits would wait until the copy is done: change its synchronous_standby_names ($waits) first" >&2
+  exit 1
+}

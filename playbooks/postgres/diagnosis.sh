@@ -17,3 +17,13 @@ _pg_own_commits() {
         else print place "; its WAL since the promotion at " fork " cannot be read to its end"
       }'
 }
+
+# _pg_last_log: for a server that is down, prints the state of its unit and the end of its newest log.
+_pg_last_log() {
+  if pg_runs; then exit 0; fi
+  log=$pg_data/server.log
+  for file in "/var/log/postgresql/postgresql-${pg_unit#*@}.log" "$pg_data"/log/*.log; do
+    if [ -s "$file" ] && { [ ! -e "$log" ] || [ -n "$(find "$file" -newer "$log")" ]; }; then log=$file; fi
+  done
+  _node_last_log "$pg_unit" "$log"
+}

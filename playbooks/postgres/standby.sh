@@ -372,3 +372,20 @@ _pg_has_no_other_primary() {
   echo "it streams from $pg_from, which still answers: it may belong to another cluster" >&2
   return 1
 }
+
+# _pg_follow_primary: sets primary_conninfo and standby.signal, and reconnects a running server.
+_pg_follow_primary() {
+  set_upstream
+  _pg_make_standby
+  if _pg_up; then _pg_reconnect; fi
+}
+
+# _pg_node_slots_are_dropped: whether no unused slot of another node is left. It names other unused slots.
+_pg_node_slots_are_dropped() {
+  pg_slots=${all_pg_own_slot:-}
+  n=$(sql "select count(*) from pg_replication_slots where not active and slot_name in ($(_pg_node_slots))")
+  [ "$n" = 0 ] || exit 1
+  left=$(sql "select string_agg(slot_name, ', ') from pg_replication_slots s
+    where not active and restart_lsn is not null and to_jsonb(s) ->> 'synced' is distinct from 'true'")
+  [ -z "$left" ] || echo "note: $node keeps WAL for the unused slots $left. Drop them there with pg_drop_replication_slot" >&2
+}

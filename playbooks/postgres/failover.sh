@@ -1,0 +1,95 @@
+# Whether a standby can take over, and what would be lost.
+
+# _pg_still_receives: whether this standby still receives WAL that only the silent primary can have sent.
+_pg_still_receives() {
+  heard() { sql "select last_msg_receipt_time from pg_stat_wal_receiver where status = 'streaming'"; }
+  [ -n "$(heard)" ] || exit 1
+  for at in $(printf '%s\n' "$all_address" | awk -v "silent=$from" -v "me=$to" '$1 != silent && $1 != me { print $2 }'); do
+    if [ "$(there "$at" "SHOW transaction_read_only" 2>/dev/null)" = off ]; then exit 1; fi      # another node sends it
+  done
+  first=$(heard)
+  [ -n "$first" ] || exit 1
+  sleep 1
+  second=$(heard)
+  [ -n "$second" ] && [ "$first" != "$second" ]
+}
+
+# _pg_rank: prints the numbers by which the best standby is chosen: timeline, end of its WAL, and 1 if it has no delay.
+_pg_rank() {
+  has=$(_pg_position)
+  [ "$has" != none ] || { echo "no WAL"; exit 1; }
+  _pg_split "$has"
+  rest=$(sql "select pg_size_pretty(greatest($pg_end - (pg_last_wal_replay_lsn() - '0/0'), 0))")
+  delay=$(sql "select (setting = '0')::int from pg_settings where name = 'recovery_min_apply_delay'")
+  echo "$pg_tl $pg_end $delay"                            # of equal standbys, one without a delay
+  echo "timeline $pg_tl, $rest to replay" >&2
+}
+
+# _pg_replay_is_complete: fails while the server has WAL to replay, and prints how much.
+_pg_replay_is_complete() {
+  pg_runs || exit 0
+  busy=$(sql "select pg_size_pretty(pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn()) from pg_stat_activity
+    where backend_type = 'startup' and pg_last_wal_replay_lsn() < pg_last_wal_receive_lsn()
+      and coalesce(wait_event, '') !~ '^Recovery(WalStream|RetrieveRetryInterval|ApplyDelay)'")      # the last record may be incomplete
+  if [ -z "$busy" ]; then echo "nothing to replay"; exit 0; fi
+  obstacle=$(_pg_replay_obstacle)
+  echo "$busy to replay${obstacle:+; $obstacle}"
+  exit 1
+}
+
+# _pg_lag_is_acceptable: whether this standby streams from the source, and lags no more than `max_lag` MiB. A source may be down.
+_pg_lag_is_acceptable() {
+  now=$(pg_role)
+  if [ "$now" != standby ]; then echo "it is no standby, but $now: hawiz run rejoin --on $to" >&2; exit 1; fi
+  has=$(_pg_position)
+  if [ "$pg_source_position" != none ] && [ "$(_pg_relation "$pg_source_position" "$has")" = foreign ]; then
+    echo "it has another cluster than $from (system identifier): check the site file" >&2; exit 1
+  fi
+  can_lead "$to"
+  case $(_pg_value "$from" "$all_pg_former_role") in
+    primary) ;;
+    down) echo "$from is down"; exit 0 ;;
+    *) echo "$from is not the primary, and not down" >&2; exit 1 ;;
+  esac
+  lag=$(sql "select pg_wal_lsn_diff('$written', pg_last_wal_replay_lsn())::bigint from pg_stat_wal_receiver where status = 'streaming'")
+  if [ -z "$lag" ]; then echo "it does not stream: hawiz run rejoin --on $to" >&2; exit 1; fi
+  sender=$(_pg_node_at "$(_pg_sender)")
+  if [ "${sender:-$from}" != "$from" ]; then echo "it streams from $sender, not from $from: hawiz run rejoin --on $to" >&2; exit 1; fi
+  if [ "$lag" -le 0 ]; then lag=0; else _pg_replays_freely; fi
+  echo "$lag bytes behind"
+  [ "$lag" -le $((max_lag * 1048576)) ]
+}
+
+# _pg_will_have_sync_standbys: fails if this node, as the primary, would wait for a synchronous standby that it does not get.
+_pg_will_have_sync_standbys() {
+  waits=$(sql "select current_setting('synchronous_standby_names')
+    where $(_pg_server_value "'synchronous_commit'") !~* '^(off|local|false|no|0)$'")
+  names=$(printf '%s\n' "$all_pg_former_role" | while read -r other role; do
+    case $other,$role in "$to",*) ;; *,primary | *,standby) _pg_value "$other" "$all_pg_standby_names" ;; esac
+  done)
+  _pg_sync_is_met "$waits" "$names" && exit 0
+  case $(_pg_value "$from" "$all_pg_standby_names") in *,*)                 # it has no name yet
+    own=$(there "$from_address" "SHOW synchronous_standby_names") || own=
+    vacant=$(_pg_vacant_name "$waits" "$own" "$from" "$to" "$all_pg_standby_names")
+    if [ -n "$vacant" ] && _pg_sync_is_met "$waits" "$(printf '%s\n' "$names" "$vacant")"; then
+      echo "note: as a standby $from will be called $vacant, because $to waits for this name" >&2
+      exit 0
+    fi ;;
+  esac
+  echo "its commits would wait for ever: its synchronous_standby_names is '$waits', and the other nodes are called" \
+    "$(printf '%s\n' "$names" | sed 's/.*,//' | paste -sd ' '). Correct that setting on $to" >&2
+  exit 1
+}
+
+# _pg_note_loss: prints the time of the last replayed transaction, and notes what an unplanned failover loses.
+_pg_note_loss() {
+  last=$(sql "select coalesce(pg_last_xact_replay_timestamp()::timestamptz(0)::text, 'before ' || pg_postmaster_start_time()::timestamptz(0))")
+  echo "committed $last"
+  echo "note: what $from acknowledged after the last transaction of $to ($last) is lost, unless each commit waited for $to" >&2
+  pg_find
+  [ -z "$(_pg_with_unlogged)" ] || echo "note: there are unlogged tables or sequences. On $to they begin empty" >&2
+  for other in $all; do
+    if [ "$other" = "$from" ] || [ -n "$(_pg_value "$other" "$all_has")" ]; then continue; fi
+    echo "note: $other does not answer. It may have commits that $to lacks, also synchronous ones" >&2
+  done
+}

@@ -1,0 +1,71 @@
+# Prepares a server for replication: its settings, the password, and the login of the boot guard.
+
+# _pg_settings_fit: fails if the server lacks a setting that replication needs.
+_pg_settings_fit() {
+  if ! _pg_up; then echo "it is down: not looked at"; exit 0; fi
+  lacks=$(_pg_lacking_settings)
+  wrong=$(printf '%s\n' "$lacks" | sed 's/,\{0,1\}wal_log_hints=on//; s/=/ to /g; s/,/, /g')
+  if [ -n "$wrong" ]; then echo "in postgresql.conf set $wrong; then restart PostgreSQL" >&2; exit 1; fi
+  if [ -n "$lacks" ]; then
+    echo "note: a former primary can only be copied anew, not rewound. wal_log_hints = on changes that" >&2
+  fi
+}
+
+# _pg_apply_settings: sets the lacking settings with ALTER SYSTEM, and restarts the server.
+_pg_apply_settings() {
+  lacks=$(_pg_lacking_settings)
+  printf '%s\n' "$lacks" | tr , '\n' | while IFS='=' read -r setting value; do
+    sql "alter system set $setting = '$value'" </dev/null
+  done
+  sql checkpoint
+  pg_do stop
+  pg_do start
+}
+
+# _pg_password_is_accepted: fails if a server rejects the password on standard input.
+_pg_password_is_accepted() {
+  IFS= read -r password
+  pg_links=$all_pg_shared_link
+  if _pg_up; then
+    n=$(sql "select count(*) from pg_roles where rolname = $(_pg_text "$repl_user") and rolreplication")
+    [ "$n" = 1 ] || exit 0
+  fi
+  verdict=$(_pg_try_password "$password")
+  if [ "$verdict" = wrong ]; then echo "enter the present password of $repl_user; set up the primary first" >&2; exit 1; fi
+}
+
+# _pg_store_password: writes the password on standard input into the password file, unless the servers reject it.
+_pg_store_password() {
+  IFS= read -r password
+  pg_links=$all_pg_shared_link
+  pg_find
+  file=$(_pg_password_file) keys=$(_pg_password_keys) verdict=$(_pg_try_password "$password") old=
+  if [ "$verdict" = wrong ]; then echo "the servers reject this password of $repl_user" >&2; exit 1; fi
+  if [ -e "$file" ]; then old=$(cat "$file"); fi
+  printf %s "$old" | _pg_with_password "$keys" "$password" "$verdict" | _pg_write "$file"
+}
+
+# _pg_nodes_admit_each_other: fails if a login for replication is refused between this node and one that is set up.
+_pg_nodes_admit_each_other() {
+  pg_links=$all_pg_shared_link
+  if printf '%s\n' "$all_pg_login_result" | sed -n "s/^\([^ ]*\) error /from \1: /p" | grep . >&2; then exit 1; fi
+  printf '%s\n' "$all_pg_former_role" | while read -r other role; do
+    case $other,$role in "$node",* | *,down | *,unknown) continue ;; esac
+    if why=$(_pg_try_logins "$(_pg_value "$other" "$all_address")"); then continue; fi
+    # The primary is set up first, so a standby may not be yet.
+    if [ "$role" = primary ] && [ "$(_pg_value "$node" "$all_pg_former_role")" != primary ]; then
+      printf '%s\n' "$why" "To prepare the primary: hawiz setup --on $other" >&2; exit 1
+    fi
+    echo "note: $other does not let $node in yet: hawiz setup --on $other" >&2
+  done
+}
+
+# _pg_guard_connection: prints the user and the connection string with which the boot guard asks the other nodes.
+_pg_guard_connection() {
+  pg_links=${all_pg_shared_link:-}
+  pg_find
+  shared=$(printf 'postgresql://%s\n' "$(_pg_link)" | _pg_parameters)
+  # In one order, so that the guard stays the same when the node becomes a standby.
+  shared=$(_pg_towards "$vip" "$shared" | sort -s -t = -k 1,1)
+  echo "$(_pg_owner) $(_pg_string "$shared" "user=$repl_user" dbname=postgres connect_timeout=2)"
+}
