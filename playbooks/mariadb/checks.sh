@@ -89,6 +89,7 @@ _my_is_prompt() {
 
 # _my_is_unlocked [SECONDS [SQL]]: fails while the global read lock holds up writes, a promotion or this SQL. The statement needs that lock, and
 # changes nothing.
+# shellcheck disable=SC2120
 _my_is_unlocked() {
   my_said=$(sql "set session transaction read write; set lock_wait_timeout = ${1-5}, sql_log_bin = 0, sql_safe_updates = 0;
     delete from mysql.func where false; ${2-}" 2>&1) && return
@@ -205,4 +206,42 @@ _my_state_the_loss() {
   my_here=${my_here%,own-*}
   echo "$my_here"
   echo "note: what $from acknowledged after the last transaction of $to ($my_here) is lost" >&2
+}
+
+# _my_can_be_primary: fails if the server cannot change its role, or needs a restart for its settings.
+_my_can_be_primary() {
+  _my_can_change_role
+  if _my_is_down; then echo "it is down, and will be started"; exit 0; fi
+  lacks=$(my_lacks)
+  if _my_needs_restart "$lacks"; then echo "it lacks settings: hawiz setup --on $node" >&2; exit 1; fi
+  my_applied || [ $? = 1 ]
+  _my_warn_of_start
+}
+
+# _my_lag_is_acceptable: whether this standby replicates from the source, and lags no more than `max_lag` seconds. A source may be down.
+# shellcheck disable=SC2119
+_my_lag_is_acceptable() {
+  _my_ids_differ "$all_my_server_id"
+  if [ "$my_from_role" = down ]; then
+    my_is standby && _my_link && _my_has_followed && exit
+    echo "it is no standby of $from" >&2
+    exit 1
+  fi
+  my_lead=$from_address
+  if ! my_follows; then echo "it does not replicate from ${vip:-$from}: hawiz run rejoin --on $to" >&2; exit 1; fi
+  _my_is_prompt
+  _my_is_unlocked
+  [ "$link_late" != NULL ] && [ "$link_late" -le "$max_lag" ] && exit
+  echo "it lags $link_late seconds behind: $link_state" >&2
+  exit 1
+}
+
+# _my_was_standby_of_source: fails if the set-up is not supported, or if nothing shows that this node has the source's data.
+_my_was_standby_of_source() {
+  _my_supported
+  _my_link
+  if [ "$my_links" = 0 ] || ! _my_has_followed; then
+    echo "its source is ${link_host:-missing}, so nothing shows that it has the data of $from" >&2
+    exit 1
+  fi
 }

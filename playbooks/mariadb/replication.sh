@@ -385,3 +385,31 @@ _my_followers() {
   sql "select distinct left(host, length(host) - length(substring_index(host, ':', -1)) - 1) from information_schema.processlist
     where command like 'Binlog Dump%' order by 1"
 }
+
+# _my_still_receives: whether this standby still receives transactions that only the silent primary can have sent.
+_my_still_receives() {
+  heard() {
+    heard_now=$(my_slave)
+    if [ "$(my_field Slave_IO_Running "$heard_now")" != Yes ]; then return; fi
+    my_field "\(Master_Log_File\|Read_Master_Log_Pos\)" "$heard_now"
+  }
+  [ -n "$(heard)" ] || exit 1
+  for at in $(printf '%s\n' "$all_address" | awk -v "silent=$from" -v "me=$to" '$1 != silent && $1 != me { print $2 }'); do
+    if there "$at" "select @@global.read_only" 2>/dev/null | grep -qx '0\|OFF'; then exit 1; fi      # another node sends it
+  done
+  first=$(heard)
+  [ -n "$first" ] || exit 1
+  sleep 1
+  second=$(heard)
+  [ -n "$second" ] && [ "$first" != "$second" ]           # it may have been promoted meanwhile
+}
+
+# _my_newest_data_time: prints when a relay log last got data, in seconds since 1970.
+_my_newest_data_time() {
+  logs=$(sql "select coalesce(@@relay_log_basename, @@datadir)")
+  # The server does not tell the default name.
+  if [ -d "$logs" ]; then set -- "$logs"/*-relay-bin*.[0-9]*; else set -- "$logs"*.[0-9]*; fi
+  # Each start of the server begins a relay log, also without new data.
+  since=$(sql "select unix_timestamp() - variable_value + 5 from information_schema.global_status where variable_name = 'UPTIME'")
+  stat -c %Y -- "$@" | awk -v "since=$since" '$1 > since && $1 > newest { newest = $1 } END { print newest }'
+}

@@ -55,3 +55,22 @@ _my_lag() {
     *) echo "it lacks transactions of the primary, and does not know their age" >&2; return 126 ;;
   esac
 }
+
+# _my_role_is_healthy: whether the server is the primary, or a standby that follows it. It prints which.
+_my_role_is_healthy() {
+  case $(my_role) in
+    primary)
+      hosts=$(_my_followers)
+      names=$(for host in $hosts; do _my_node_at "$host" || echo "$host"; done | paste -s -d , - | sed 's/,/, /g')
+      _my_link
+      if [ "$link_io" = Yes ] && [ -z "$names" ]; then
+        echo "replicates from $link_host, but lacks read_only: hawiz setup --on $node"
+        exit 1
+      fi
+      semi=$(_my_lacking_semi)
+      echo "primary, followed by ${names:-no standby}${semi:+; $semi}" ;;
+    standby) my_follows || { [ "$link_io $link_sql" = "Yes Yes" ] && _my_is_not_astray >&2; } ;;
+    down) echo down; exit 1 ;;
+    *) exit 126 ;;
+  esac
+}

@@ -199,3 +199,25 @@ _my_warn_of_own_transactions() {
   [ "$link_gtid" = No ] && [ -n "$(_my_written_by "$link_id" "$link_logged")" ] || return 0
   echo "warning: $node has logged transactions of its own, and will need a new copy. If they were only the import of the primary's dump: RESET MASTER there" >&2
 }
+
+# _my_settings_to_change: prints the lacking settings, or `nothing`. Fails if they need a restart that would lose something.
+_my_settings_to_change() {
+  lacks=$(my_lacks)
+  if _my_needs_restart "$lacks"; then
+    _my_can_restart
+    [ "$my_found_role" != primary ] || echo "warning: MariaDB on $node restarts, and its clients lose their connections" >&2
+  fi
+  printf '%s\n' "${lacks:-nothing}" | tr -d ' ' | paste -sd , -
+}
+
+# _my_guard_values: prints what the boot guard needs: unit, server_id, settings file, binary logs and data directory.
+_my_guard_values() {
+  my_find_data
+  if _my_is_down; then
+    id=$(my_option server_id) && logs=$(_my_log)
+    echo "${my_unit:-none} ${id:-1} $my_settings $logs/* $my_data"
+  else
+    found=$(sql "select coalesce(@@log_bin_basename, concat(@@datadir, '*')), @@datadir") && id=$(sql "select @@global.server_id")
+    echo "${my_unit:-none} $id $my_settings $found"
+  fi
+}
