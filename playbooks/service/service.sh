@@ -122,3 +122,14 @@ _sv_facts() {
     fi
   done
 }
+
+# _sv_is_not_here: fails if the service runs on this node too.
+_sv_is_not_here() {
+  code=0
+  _sv_is_here >/dev/null || code=$?
+  case $code in
+    0) echo "it runs on several nodes. Stop it where it has no data: hawiz run setup-server --on NODE" >&2; exit 1 ;;
+    1) ;;
+    *) exit 126 ;;
+  esac
+}
