@@ -289,3 +289,13 @@ _kv_lag() {
   echo "it lacks writes of the primary, and does not know their age" >&2
   return 126
 }
+
+# _kv_lag_is_acceptable: whether this standby replicates, and lags no more than `max_lag` MiB behind the source.
+_kv_lag_is_acceptable() {
+  _kv_is_standby
+  [ "$kv_link" = up ] || { echo "it does not replicate from $from: hawiz run rejoin --on $to" >&2; exit 1; }
+  now=$(kv_info)
+  has=$(kv_value master_repl_offset "$now")
+  echo "$((written > has ? written - has : 0)) bytes behind"
+  [ $((written - has)) -le $((max_lag * 1048576)) ]
+}
