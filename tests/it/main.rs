@@ -64,6 +64,7 @@ mod scripts; // the scanner of shell texts
 mod secrets; // secrets stay secret
 mod service; // as its clients see it
 mod session; // the shell on a node
+mod shipped_layout; // the size of the shipped playbooks, and where their scripts are
 mod shipped_revisions; // a change of a shipped playbook needs a decision
 mod simulator; // random playbooks and faults on the model of the nodes
 mod system_record; // who is active since when

@@ -1,0 +1,98 @@
+//! The TOML files of the shipped playbooks read like runbooks: they are short, and their programs are in shell files.
+
+use crate::released_answers::sorted;
+use hawiz_playbook::playbook::slug;
+use std::path::PathBuf;
+use toml::{Table, Value};
+
+const MOST_LINES: usize = 800;
+const MOST_SCRIPT_LINES: usize = 5;
+
+/// The scripts that cannot move to a shell file. This list may only get shorter.
+const STAY: [&str; 17] = [
+    // The digests in answers files of 6ea3ec7 cover their text.
+    "osmh deactivate/drain-target/idle",
+    "osmh deactivate/is-anybody-else-still-there/back",
+    "osmh deactivate/will-anybody-be-left-to-serve/seen",
+    "osmh instance/switch-target/switch-oci",
+    "rhel-ha-aws failover/what-does-the-cluster-know-of-from/lost",
+    "rhel-ha-aws failover/what-does-the-cluster-know-of-from/wait",
+    "rhel-ha-aws fencing-keys/give-fence-name-new-keys/replace",
+    "rhel-ha-aws fencing/configure-fencing/create",
+    "rhel-ha-aws functions.host_map",
+    "rhel-ha-aws image/launch-the-nodes/launch",
+    "rhel-ha-aws install/install-the-packages/update",
+    "rhel-ha-aws resources/create-the-addresses/allocate",
+    "rhel-ha-aws together/does-one-node-hold-the-addresses/aws",
+    // Without a terminal the operator types it.
+    "rhel-ha-aws account/the-aws-command-line-on-this-machine/cli",
+    // The installed boot guards have their text.
+    "postgres boot-guard/boot-guard/guard",
+    "postgres boot-guard/boot-guard/guard-of-port",
+    "postgres boot-guard/role-guard/guard",
+];
+
+/// The playbook, path and text of each TOML file, without the translations.
+fn files() -> Vec<(String, PathBuf, String)> {
+    let mut files = Vec::new();
+    for entry in sorted(&testkit::project().join("playbooks")) {
+        let name = entry.file_stem().expect("it has a name").to_string_lossy().into_owned();
+        for path in if entry.is_dir() { sorted(&entry) } else { vec![entry] } {
+            if path.extension().is_some_and(|extension| extension == "toml") && !name.contains('.') {
+                let text = std::fs::read_to_string(&path).expect("it is readable");
+                files.push((name.clone(), path, text));
+            }
+        }
+    }
+    files
+}
+
+/// Adds the id of each stage or step that has a long script or an awk program.
+fn find_programs(value: &Value, id: &str, found: &mut Vec<String>) {
+    match value {
+        Value::String(text) if text.trim().lines().count() > MOST_SCRIPT_LINES || text.contains("awk ") => {
+            found.push(id.into());
+        }
+        Value::Array(items) => {
+            for item in items {
+                let title = ["id", "stage", "name"].iter().find_map(|key| item.get(key)?.as_str());
+                find_programs(item, &format!("{id}/{}", slug(title.unwrap_or_default())), found);
+            }
+        }
+        Value::Table(table) => {
+            for (_, value) in table.iter().filter(|(key, _)| *key != "about") {
+                find_programs(value, id, found);
+            }
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn functions_long_scripts_and_awk_programs_are_in_shell_files() {
+    let mut found = Vec::new();
+    for (name, _, text) in files() {
+        for (key, value) in text.parse::<Table>().expect("it is TOML") {
+            match value.as_table().filter(|_| key == "functions") {
+                Some(functions) => found.extend(functions.keys().map(|f| format!("{name} functions.{f}"))),
+                None => find_programs(&value, &format!("{name} {key}"), &mut found),
+            }
+        }
+    }
+    let mut allowed = STAY;
+    allowed.sort_unstable();
+    found.sort();
+    assert_eq!(found, allowed, "make it a function in a file playbooks/NAME/*.sh");
+}
+
+#[test]
+fn each_file_is_short_and_begins_with_the_procedures_of_a_failover() {
+    for (_, path, text) in files() {
+        let lines = text.lines().count();
+        assert!(lines <= MOST_LINES, "{}: {lines} lines; move a procedure to a file of its own", path.display());
+        if text.contains("\n[[activate]]") {
+            let first = text.lines().find(|line| line.starts_with("[["));
+            assert!(matches!(first, Some("[[activate]]" | "[[deactivate]]")), "{}: {first:?}", path.display());
+        }
+    }
+}
