@@ -225,7 +225,7 @@ fn ten_thousand_steps_are_read_in_no_time() {
     assert!(tree, "{problems}");
     println!("10,000 steps: {took:?}");
     // Unoptimised it takes about a second; what is caught here is a square.
-    let limit = if cfg!(debug_assertions) { 5000 } else { 150 };
+    let limit = if testkit::program().contains("/release/") { 150 } else { 5000 };
     assert!(took.as_millis() < limit, "{took:?}");
 }
 
