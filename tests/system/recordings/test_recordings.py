@@ -22,7 +22,7 @@ SITES = {
     "two": "[systems.db]\nplaybook = 'playbook.toml'\ninputs = { w = 'DIR/w', name = 'db', route = 'none' }\n"
     "[systems.web]\nplaybook = 'playbook.toml'\ninputs = { w = 'DIR/w', name = 'web' }\n",
 }
-RECEIVER = "[notify]\ncommand = ['sh', '-c', 'cat >>w/messages; echo >>w/messages']\n"
+RECEIVER = """[notify]\ncommand = ['sh', '-c', 'printf "%s\\n" "$(cat)" >>w/messages']\n"""
 NODE = "[nodes.NAME]\nvia = ['sh', '-c', 'test ! -e DIR/w/NAME.off && exec sh']\nstate = 'DIR/state/NAME'\n"
 
 # What differs from one run of a script to the next.
