@@ -47,3 +47,14 @@ _osmh_set_up_agent() {
   grep -q '^ManagementAgentInstallKey = .' "$rsp" || { echo "no install key was given" >&2; exit 1; }
   "$agent_setup" "opts=$rsp"
 }
+
+# _osmh_instance_has_station: whether the hub has the instance at one of the stations.
+# shellcheck disable=SC2086
+_osmh_instance_has_station() {
+  ids=
+  for name in $(printf '%s\n' "$all_server" | awk '{ print $2 }'); do
+    id=$(hub_id management-station "$name") || exit $?
+    ids="$ids $id"
+  done
+  instance_known "$target_server" $ids
+}

@@ -56,3 +56,21 @@ _osmh_lb_is_permitted() {
     in_range "$address" "$permitted" || { echo "if it connects to the stations from another address: --set lb_from=ADDRESS" >&2; exit 1; }
   done
 }
+
+# _osmh_answering_peers: prints the other stations that answer.
+# shellcheck disable=SC2086
+_osmh_answering_peers() {
+  ips=$(printf '%s\n' "$peers_ip" | awk '{ print $2 }')
+  answering $ips
+}
+
+# _osmh_is_idle_or_alone: prints `idle` if no connection is left, or `alone` if no other station answers any more.
+# shellcheck disable=SC2086
+_osmh_is_idle_or_alone() {
+  if [ "$seen" != none ]; then
+    still=$(answering $seen)
+    if [ "$still" = none ]; then echo alone; exit 0; fi
+  fi
+  idle_here >&2 || exit $?
+  echo idle
+}

@@ -79,3 +79,14 @@ oci_configured() {
     case " $oci_sets " in *" $one "*) ;; *) return 1 ;; esac
   done
 }
+
+# _osmh_oci_undrain_and_fail: puts the station back into rotation, and fails so that the run ends.
+# shellcheck disable=SC2086
+_osmh_oci_undrain_and_fail() {
+  for pair in "$proxy_backend $proxy_port" "$http_backend $http_port" "$https_backend $https_port"; do
+    set -- $pair
+    oci_set "$1" "$target_ip:$2" false false
+  done
+  echo "no other station answers $target any more: it is back in rotation" >&2
+  exit 1
+}

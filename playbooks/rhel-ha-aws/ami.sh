@@ -1,4 +1,4 @@
-# Imports a disk image as an AMI, and finds the instances of the nodes.
+# Imports a disk image as an AMI, and finds or launches the instances of the nodes.
 
 # instance_at NODE ADDRESS FIELD: of the node's instance; nothing when there is none
 instance_at() {
@@ -114,4 +114,14 @@ _aws_ami_billing() {
       if [ "$subscription" = rhsm ]; then double_bill "$launched_from" >&2; fi ;;
     *) echo "Red Hat, by your own subscription" ;;
   esac
+}
+
+# _aws_launch_member: launches the instance of a node with `aws ec2 run-instances`, and prints its id.
+_aws_launch_member() {
+  pair=$(key_pair)
+  if [ "$root_gib" != 0 ]; then set -- --block-device-mappings "DeviceName=$root_device,Ebs={VolumeSize=$root_gib}"; fi
+  ec2 run-instances --image-id "$launched_from" --count 1 --instance-type "$instance_type" --key-name "$pair" "$@" \
+    --subnet-id "$node_subnet" --security-group-ids "$node_group" --private-ip-address "$member_address" --associate-public-ip-address \
+    --tag-specifications "ResourceType=instance,Tags=[{Key=Name,Value=$member},{Key=hawiz,Value=$cluster}]" \
+    --query 'Instances[].InstanceId'
 }

@@ -1,4 +1,4 @@
-# The options of the fence device.
+# Configures the fence device, and waits for a fencing.
 
 # instance_of NODE: which instance the fence device takes it for
 instance_of() {
@@ -13,4 +13,56 @@ device_option() {
   printf '<nvpair id="%s-instance_attributes-%s" name="%s" value="' "$fence_name" "$1" "$1"
   printf '%s' "$2" | sed 's/&/\&amp;/g; s/</\&lt;/g; s/"/\&quot;/g'
   printf '"/>'
+}
+
+# _aws_fencing_has_ended: whether the cluster has fenced the source, or has failed to.
+_aws_fencing_has_ended() {
+  for look in 1 2 3; do
+    is=$(state_of "$from")
+    if [ "$is" != unclean ]; then echo "$from: $is"; exit 0; fi
+    xml=$(cluster_xml)
+    fencing=$(printf '%s\n' "$xml" | tags fence_event "target status" | awk -v n="$from" '$1 == n { print $2; exit }')
+    if [ "$fencing" != failed ]; then echo "$from: $is; fencing: ${fencing:-not begun}"; exit 1; fi
+    if [ "$look" != 3 ]; then sleep 3; fi
+  done
+  echo "$from: $is; its fencing failed"
+}
+
+# _aws_create_fence_device: creates the device with cibadmin. Its two keys are on standard input.
+_aws_create_fence_device() {
+  IFS= read -r access
+  IFS= read -r secret
+  map=$(host_map)
+  {
+    printf '<primitive id="%s" class="stonith" type="fence_aws">' "$fence_name"
+    printf '<instance_attributes id="%s-instance_attributes">' "$fence_name"
+    device_option access_key "$access"
+    device_option secret_key "$secret"
+    device_option region "$region"
+    device_option pcmk_host_map "$map"
+    device_option power_timeout "$power_timeout"
+    device_option pcmk_reboot_timeout "$reboot_timeout"
+    device_option pcmk_reboot_retries "$reboot_retries"
+    printf '</instance_attributes><operations>'
+    printf '<op id="%s-monitor-interval-60s" name="monitor" interval="60s"/>' "$fence_name"
+    printf '</operations></primitive>\n'
+  } | cibadmin --create --scope resources --xml-pipe
+}
+
+# _aws_replace_fence_keys: gives the device the two keys on standard input, with cibadmin.
+_aws_replace_fence_keys() {
+  IFS= read -r access
+  IFS= read -r secret
+  {
+    printf '<primitive id="%s"><instance_attributes id="%s-instance_attributes">' "$fence_name" "$fence_name"
+    device_option access_key "$access"
+    device_option secret_key "$secret"
+    printf '</instance_attributes></primitive>\n'
+  } | cibadmin --modify --scope resources --xml-pipe
+  crm_resource --wait --timeout 60 || :                      # it is started anew with them; a fencing may be under way
+}
+
+# host_map: which node is which instance, as fence_aws wants it
+host_map() {
+  printf '%s\n' "$all_instance" | awk '{ printf "%s%s:%s", sep, $1, $2; sep = ";" }'
 }

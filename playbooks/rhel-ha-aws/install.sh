@@ -68,3 +68,15 @@ _aws_member_resolves() {
   echo "$found"
   [ "$found" = "$member_address" ]
 }
+
+# _aws_needs_no_update: whether all packages are current, or a cluster runs here.
+_aws_needs_no_update() {
+  unit=$(systemctl show -p ActiveState pacemaker)
+  case $unit in
+    ActiveState=inactive | ActiveState=failed) ;;
+    *) echo "a cluster runs here: nothing is updated under it"; exit 0 ;;
+  esac
+  code=0
+  yum -q check-update >/dev/null || code=$?
+  case $code in 0) ;; 100) exit 1 ;; *) exit 126 ;; esac
+}

@@ -103,3 +103,25 @@ _aws_vip_is_unused() {
   echo "${users:-none}"
   [ -z "$users" ]
 }
+
+# _aws_addresses_lead_here: whether AWS sends the private and the public address to this instance.
+_aws_addresses_lead_here() {
+  own=$(imds instance-id)
+  vpc_id=$(own_vpc)
+  private=$(ec2 describe-network-interfaces --filters "Name=vpc-id,Values=$vpc_id" "Name=addresses.private-ip-address,Values=$vip" --query 'NetworkInterfaces[].Attachment.InstanceId')
+  allocation=$(parameter elastic allocation_id)
+  public=$(ec2 describe-addresses --allocation-ids "$allocation" --query 'Addresses[].InstanceId')
+  echo "this is $own; AWS sends $vip to $private, the public address to $public"
+  [ "$private" = "$own" ] && [ "$public" = "$own" ]
+}
+
+# _aws_allocate_public_address: allocates and tags an Elastic IP, and prints its id and its address.
+_aws_allocate_public_address() {
+  new=$(ec2 allocate-address --domain vpc --query '[AllocationId,PublicIp]')
+  id=$(printf '%s\n' "$new" | awk '{ print $1 }')
+  if ! ec2 create-tags --resources "$id" --tags "Key=hawiz,Value=$cluster/$group" >&2; then
+    ec2 release-address --allocation-id "$id" >&2            # nobody would find it again, and it costs
+    exit 1
+  fi
+  printf '%s\n' "$new"
+}

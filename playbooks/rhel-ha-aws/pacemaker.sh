@@ -132,3 +132,15 @@ _aws_spare_nodes() {
   rows=$(members)
   printf '%s\n' "$rows" | awk -v n="$from" '$1 != n && $2 == "online" { print $1; found = 1 } END { exit !found }'
 }
+
+# _aws_source_is_lost_or_empty: whether the cluster has lost the source, or runs no address there.
+_aws_source_is_lost_or_empty() {
+  is=$(state_of "$from")
+  has=
+  for resource in privip vip elastic; do
+    at=$(runs_on "$resource")
+    if [ "$at" = "$from" ]; then has="$has $resource"; fi
+  done
+  echo "$from: $is; runs there:${has:- nothing}"
+  [ "$is" = unclean ] || [ "$is" = offline ] || [ -z "$has" ]
+}

@@ -177,3 +177,11 @@ _xcat_last_log() {
     break
   done | sed 's/^/note: /' >&2
 }
+
+# _xcat_has_other_dhcp: whether the node has a unit of DHCP that `units` does not list.
+# shellcheck disable=SC2016
+_xcat_has_other_dhcp() { found=$(xcat_others '$1 != "dns"'); [ "$found" != none ]; }
+
+# _xcat_has_other_dns: whether the node has a unit of DNS that `units` does not list.
+# shellcheck disable=SC2016
+_xcat_has_other_dns() { found=$(xcat_others '$1 == "dns"'); [ "$found" != none ]; }

@@ -29,25 +29,37 @@ fn command_of(answers: &str) -> &str {
     answers.lines().next().and_then(|line| line.strip_prefix("# answers for: hawiz ")).expect("it names its command")
 }
 
-/// Today's plans for the command in the first line of an answers file: one for each system.
-fn plans(site: &Path, text: &str) -> Vec<Value> {
-    // hawiz prints no plan for a file with an outdated digest, so the caller compares the digests.
+/// `hawiz plan` for the command in the first line of an answers file, without these keys of the file.
+fn plan_without(keys: &[&str], site: &Path, text: &str) -> testkit::CommandOutput {
     let mut answers: toml::Table = text.parse().expect("it is TOML");
-    answers.retain(|key, _| !["plan", "digests"].contains(&key));
+    answers.retain(|key, _| !keys.contains(&key));
     let folder = TestCluster::new("");
     let file = folder.dir.join("answers.toml");
     std::fs::write(&file, answers.to_string()).expect("the folder is writable");
     let (site, file) = (site.display().to_string(), file.display().to_string());
     let mut args = vec!["plan", "--site", &site, "--answers", &file, "--format", "json"];
     args.extend(command_of(text).split(' '));
-    let printed = folder.hawiz(&args).exits_with(0).out;
+    folder.hawiz(&args)
+}
+
+/// One for each system. hawiz prints no plan for a file with an outdated digest.
+fn plans(site: &Path, text: &str) -> Vec<Value> {
+    let printed = plan_without(&["plan", "digests"], site, text).exits_with(0).out;
     let documents = serde_json::Deserializer::from_str(&printed).into_iter::<Value>();
     documents.map(|document| document.expect("it is JSON")["plan"].take()).collect()
 }
 
-/// Lists the digests that hawiz would refuse today. Fails if a question has no answer.
-fn outdated(root: &Path, released_playbooks: usize, new_states: &[&str]) -> String {
-    let (mut renew, mut unanswered, mut playbooks) = (String::new(), Vec::new(), 0);
+/// The entries of an answers file whose digests hawiz refuses: `plan`, and the ids of gates.
+fn refused(site: &Path, text: &str) -> Vec<String> {
+    let mut refused = Vec::from_iter((plan_without(&["digests"], site, text).code != Some(0)).then(|| "plan".into()));
+    let gates = plan_without(&["plan"], site, text).err;
+    refused.extend(gates.lines().filter_map(|line| Some(line.strip_prefix("  gate   ")?.split(' ').next()?.into())));
+    refused
+}
+
+/// Fails if a question has no answer.
+fn answer_every_question(root: &Path, released_playbooks: usize, new_states: &[&str]) {
+    let (mut unanswered, mut playbooks) = (Vec::new(), 0);
     for folder in sorted(root).into_iter().filter(|path| path.is_dir()) {
         playbooks += 1;
         let site = folder.join("hawiz.toml");
@@ -58,10 +70,6 @@ fn outdated(root: &Path, released_playbooks: usize, new_states: &[&str]) -> Stri
             let text = std::fs::read_to_string(&file).expect("it is readable");
             let answers: toml::Table = text.parse().expect("it is TOML");
             let plans = plans(&site, &text);
-            // The file of an application has no digest of the whole.
-            if plans[0]["digest"].as_str() != answers.get("plan").and_then(|digest| digest.as_str()) {
-                renew += &format!("{name} plan\n");
-            }
             let stages =
                 plans.iter().flat_map(|plan| repeat(plan).zip(plan["stages"].as_array().expect("a plan has stages")));
             for (plan, stage) in stages {
@@ -69,12 +77,9 @@ fn outdated(root: &Path, released_playbooks: usize, new_states: &[&str]) -> Stri
                     plan["identity"]["part"]["name"].as_str().map(|name| format!("{name}.")).unwrap_or_default();
                 let entry = |table: &str, id: &str| answers.get(table)?.get(format!("{system}{id}"))?.as_str();
                 let id = stage["id"].as_str().expect("a stage has an id");
-                if stage["gate"] != "open" && !(new_states.contains(&id) && stage["when"].is_object()) {
-                    if entry("gates", id) != Some(stage["gate"]["type"].as_str().unwrap_or("yes")) {
-                        unanswered.push(format!("{name}: gate {id}"));
-                    } else if entry("digests", id) != stage["digest"].as_str() {
-                        renew += &format!("{name} {id}\n");
-                    }
+                let is_asked = stage["gate"] != "open" && !(new_states.contains(&id) && stage["when"].is_object());
+                if is_asked && entry("gates", id) != Some(stage["gate"]["type"].as_str().unwrap_or("yes")) {
+                    unanswered.push(format!("{name}: gate {id}"));
                 }
                 for step in stage["steps"].as_array().expect("a stage has steps") {
                     let id = step["id"].as_str().expect("a step has an id");
@@ -88,14 +93,22 @@ fn outdated(root: &Path, released_playbooks: usize, new_states: &[&str]) -> Stri
     }
     assert_eq!(playbooks, released_playbooks, "each playbook of the release has a folder");
     assert!(unanswered.is_empty(), "a stored runbook would stop at these questions:\n{}", unanswered.join("\n"));
-    renew
 }
 
 #[test]
 fn they_answer_every_question_and_only_the_listed_digests_differ() {
     let root = testkit::project().join("tests/data/answers-6ea3ec7");
+    answer_every_question(&root, 7, &ONLY_IN_NEW_STATES);
+    let files = sorted(&root).into_iter().filter(|path| path.is_dir()).flat_map(|folder| sorted(&folder));
+    let mut renew = String::new();
+    for file in files.filter(|file| !file.ends_with("hawiz.toml")) {
+        let text = std::fs::read_to_string(&file).expect("it is readable");
+        for entry in refused(&file.with_file_name("hawiz.toml"), &text) {
+            renew += &format!("{} {entry}\n", file.strip_prefix(&root).expect("it is below").display());
+        }
+    }
     // A new line is an answer that users must renew.
-    golden(root.join("renew.txt"), &outdated(&root, 7, &ONLY_IN_NEW_STATES));
+    golden(root.join("renew.txt"), &renew);
 }
 
 #[test]
@@ -110,8 +123,7 @@ fn those_of_c092caba_need_no_renewal() {
 
 fn need_no_renewal(release: &str, folders: usize) {
     let root = testkit::project().join(format!("tests/data/released-{release}"));
-    // Their digests cover decisions, not commands, so hawiz itself compares them.
-    outdated(&root, folders, &[]);
+    answer_every_question(&root, folders, &[]);
     let cluster = TestCluster::new("");
     let files = sorted(&root).into_iter().filter(|path| path.is_dir()).flat_map(|folder| sorted(&folder));
     for file in files.filter(|file| file.extension().is_some_and(|e| e == "toml") && !file.ends_with("hawiz.toml")) {

@@ -9,21 +9,7 @@ const MOST_LINES: usize = 800;
 const MOST_SCRIPT_LINES: usize = 5;
 
 /// The scripts that cannot move to a shell file. This list may only get shorter.
-const STAY: [&str; 17] = [
-    // The digests in answers files of 6ea3ec7 cover their text.
-    "osmh deactivate/drain-target/idle",
-    "osmh deactivate/is-anybody-else-still-there/back",
-    "osmh deactivate/will-anybody-be-left-to-serve/seen",
-    "osmh instance/switch-target/switch-oci",
-    "rhel-ha-aws failover/what-does-the-cluster-know-of-from/lost",
-    "rhel-ha-aws failover/what-does-the-cluster-know-of-from/wait",
-    "rhel-ha-aws fencing-keys/give-fence-name-new-keys/replace",
-    "rhel-ha-aws fencing/configure-fencing/create",
-    "rhel-ha-aws functions.host_map",
-    "rhel-ha-aws image/launch-the-nodes/launch",
-    "rhel-ha-aws install/install-the-packages/update",
-    "rhel-ha-aws resources/create-the-addresses/allocate",
-    "rhel-ha-aws together/does-one-node-hold-the-addresses/aws",
+const STAY: [&str; 4] = [
     // Without a terminal the operator types it.
     "rhel-ha-aws account/the-aws-command-line-on-this-machine/cli",
     // The installed boot guards have their text.
