@@ -405,7 +405,17 @@ mod tests {
             let mut plan: Plan =
                 serde_json::from_value(serde_json::from_str::<serde_json::Value>(&text).unwrap()["plan"].take())
                     .unwrap();
-            let common = Flags::parse_from(["hawiz", "--site", &format!("{folder}/hawiz.toml")]).common;
+            // In the folder of the project, the name alone would mean the file in `playbooks`.
+            let own = std::env::temp_dir().join(format!("hawiz-released-{}-{name}.toml", std::process::id()));
+            fs::write(&own, format!("format = 1\ntitle = 'Ours'\ninclude = ['{name}']\n")).unwrap();
+            let common = Flags::parse_from([
+                "hawiz",
+                "--site",
+                &format!("{folder}/hawiz.toml"),
+                "--playbook",
+                own.to_str().unwrap(),
+            ])
+            .common;
             let files = LoadedSite::read(&common, &InputArgs::default()).unwrap().whole.files().unwrap().for_run(&plan);
             let check = |plan: &Plan| {
                 check_local_commands("R", plan, || files.plan_again(plan), || files.plan_of_release(plan))
@@ -414,6 +424,7 @@ mod tests {
             assert_eq!(check(&plan).map_err(|error| error.message), Ok(()), "{name}");
             plan.functions.iter_mut().for_each(|(_, text)| text.0.extend(b"\nid"));
             assert!(check(&plan).is_err(), "{name}");
+            fs::remove_file(own).unwrap();
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The digests of commands do not change by accident. Stored plans have them, and so do the answers files of older versions.
 //!
-//! `tests/data/digests.txt` has those of the demo and of the released playbooks. A digest may change only if a command was corrected.
+//! `tests/data/digests.txt` has those of the demo and of the released playbooks. A digest may change only with the text of a command.
 //! Then write the file anew with `UPDATE_EXPECT=1`.
 
 use std::path::Path;
@@ -36,6 +36,6 @@ fn the_gates_of_the_demo_and_the_released_playbooks_keep_their_digests() {
             }
         }
     }
-    // A changed line refuses the answers files of older versions.
+    // Another digest of the same commands would make stored plans count as edited.
     golden("digests.txt", &lines);
 }

@@ -60,9 +60,14 @@ pub(super) fn run(common: &GlobalArgs, site: &CurrentSite, request: &ResumeReque
     if request.dryrun {
         return dry_run(common, &runs, &request.answer, is_undo);
     }
+    let is_joint = runs[0].loaded.plan.is_joint();
+    // The operator may still decline a joint run, which must then leave no journals here.
+    if !is_joint {
+        runs[0].adopt(state_dir)?;
+    }
     let Some(answer) = confirm(common, &runs, &request.answer, is_undo)? else { return Ok(Exit::Declined) };
     // The walk of a single run continues a rollback by itself.
-    let direction = if is_undo && runs[0].loaded.plan.is_joint() { Direction::RollBack } else { request.direction };
+    let direction = if is_undo && is_joint { Direction::RollBack } else { request.direction };
     let mut active = Vec::new();
     for (run, prepared) in runs.iter().zip(PreparedRun::prepare(common, &plans(&runs), &answer)?) {
         let is_last = active.len() + 1 == runs.len();

@@ -21,6 +21,7 @@ use hawiz_core::records::run_state::RunState;
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_journal::journal::{self, Journal};
 use hawiz_playbook::site::AnswersFile;
+use std::cell::OnceCell;
 use std::path::Path;
 use std::rc::Rc;
 
@@ -36,6 +37,8 @@ pub(super) struct StoredRun {
     pub changes: Vec<String>,
     records: Vec<Record>,
     replica: Option<FoundRun>,
+    /// The notes about the takeover, once the replica is the journal of this control host.
+    adoption: OnceCell<Result<Vec<String>, Fatal>>,
 }
 
 /// The runs that the command line means, and a note if they are not the newest ones.
@@ -116,7 +119,16 @@ impl StoredRun {
             min_interval: None,
             rollback_after: None,
         };
-        Ok(StoredRun { id: id.into(), loaded, state, files, changes, records, replica: None })
+        Ok(StoredRun {
+            id: id.into(),
+            loaded,
+            state,
+            files,
+            changes,
+            records,
+            replica: None,
+            adoption: OnceCell::new(),
+        })
     }
 
     pub fn as_recorded(&self, state_dir: &Path) -> Result<RecordedRun<'_>, Fatal> {
@@ -136,6 +148,13 @@ impl StoredRun {
         journal::later_run_touching(state_dir, &self.id, &nodes)
     }
 
+    /// Stores the replica, if the run is taken over. Only the first call does that.
+    pub fn adopt(&self, state_dir: &Path) -> Result<Vec<String>, Fatal> {
+        self.adoption
+            .get_or_init(|| self.replica.as_ref().map_or(Ok(Vec::new()), |found| found.adopt(state_dir)))
+            .clone()
+    }
+
     /// Lets this process go on with the journal, unless the records are no longer those on which the decision was made.
     pub fn reopen(
         &self,
@@ -146,7 +165,7 @@ impl StoredRun {
         is_last: bool,
     ) -> Result<ActiveRun, Fatal> {
         let (run, state_dir) = (self.id.clone(), &common.state_dir()?);
-        let mut notes = self.replica.as_ref().map(|found| found.adopt(state_dir)).transpose()?.unwrap_or_default();
+        let mut notes = self.adopt(state_dir)?;
         let (journal, first_plan, records) = Journal::open(state_dir, &run, &Actor::current().to_string())?;
         if records.len() != self.records.len() + usize::from(self.replica.is_some()) {
             let text = format!("run `{run}` has gone on meanwhile; nothing was changed");
