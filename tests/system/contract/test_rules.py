@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.story import ROOT
 from tests.system.contract import results, rules
-from tests.system.contract.cases import SHIPPED, SUBJECTS
+from tests.system.contract.cases import SHIPPED, SUBJECTS, cases_of
 from tests.system.contract.observer import is_true_of_two
 from tests.system.contract.records import Result, Run, commands_in, documents_in
 from tests.system.contract.rules import Failure, Observation
@@ -165,3 +165,9 @@ def test_each_shipped_playbook_is_a_subject():
 @pytest.mark.parametrize("subject", SUBJECTS)
 def test_a_list_has_only_cases_that_exist(subject):
     assert set(results.known_failures(subject)) <= set(map(str, SUBJECTS[subject].space.cases(subject, 10_000)))
+
+
+@pytest.mark.parametrize("subject", SUBJECTS)
+def test_each_case_is_listed(subject, monkeypatch):
+    monkeypatch.delenv("HAWIZ_PAIRS", raising=False)
+    assert set(map(str, cases_of(subject))) <= set(results.known_failures(subject))

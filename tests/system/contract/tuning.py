@@ -1,4 +1,4 @@
-"""Settings of the hosts that only save processor time. `docs/contract.md` lists them."""
+"""Settings of the hosts that save processor time. `docs/contract.md` says how they differ from real ones."""
 
 import os
 from collections.abc import Sequence
