@@ -164,7 +164,11 @@ impl LoadedFiles {
     pub(super) fn without_problems(&self, make: impl FnOnce(&mut Problems) -> Option<Plan>) -> Result<Plan, Fatal> {
         // The planner marks secrets in the site file. Only an error needs the long texts of the playbook.
         let (first, of_playbook) = self.problems.files.split_at(self.files.playbook);
-        let mut problems = Problems { files: first.to_vec(), list: self.problems.list.clone(), only_told: false };
+        let mut problems = Problems { files: first.to_vec(), ..Problems::default() };
+        // Only the answers file can have mistakes here.
+        if self.values.source.is_some() {
+            problems.list.clone_from(&self.problems.list);
+        }
         make(&mut problems).filter(|_| problems.is_empty()).ok_or_else(|| {
             problems.files.extend_from_slice(of_playbook);
             problems.into()

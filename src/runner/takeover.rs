@@ -72,10 +72,17 @@ pub fn find(site: &LoadedSite, node: &str, named: Option<&str>, direction: Direc
         let system = site.system(first.plan.part_name());
         return Ok(vec![newest_replica(system, node, (run, first), named.is_some(), direction)?]);
     }
-    let names = first.plan.together.iter().map(|system| system.short_name());
-    names
-        .map(|name| find_part(site.system(Some(name)), node, &run_of_system(whole_run(&run), name), direction))
-        .collect()
+    let mut found = Vec::new();
+    for name in first.plan.together.iter().map(|system| system.short_name()) {
+        let system = site.system(Some(name));
+        if system.name() != name {
+            let text =
+                format!("run `{}` includes a system `{name}`, which the site file does not have", whole_run(&run));
+            return Err(Fatal::new(Exit::Usage, text).hint(format!("use a site file with `[systems.{name}]`")));
+        }
+        found.push(find_part(system, node, &run_of_system(whole_run(&run), name), direction)?);
+    }
+    Ok(found)
 }
 
 /// A system with other nodes than the named one has its replicas there.

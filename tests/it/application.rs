@@ -195,6 +195,25 @@ fn a_failure_after_it_is_half_moved_and_leads_forward_or_all_back() {
 }
 
 #[test]
+fn a_takeover_needs_each_system_of_the_run() {
+    let cluster = active_on_a();
+    cluster.write_file("w/web.start", "");
+    hawiz(&cluster, "failover --yes").exits_with(6);
+    let text = fs::read_to_string(cluster.dir.join("hawiz.toml")).unwrap();
+    cluster.write_file("hawiz.toml", &text.replace("systems.db", "systems.database"));
+    hawiz(&cluster, "--state-dir there resume --from b --yes").exits_with(2).prints("[systems.db]");
+}
+
+#[test]
+fn the_answers_of_settle_are_needed_only_for_a_run() {
+    let cluster = active_on_a();
+    // This is what `hawiz settle >answers.toml` leaves.
+    cluster.write_file("answers.toml", "no clean-up is pending\n");
+    hawiz(&cluster, "settle --only db --answers answers.toml").exits_with(0);
+    hawiz(&cluster, "failover --only db --answers answers.toml --yes").exits_with(2);
+}
+
+#[test]
 fn systems_that_are_apart_are_not_healthy() {
     let cluster = active_on_a();
     hawiz(&cluster, "failover --only db --yes").exits_with(0).prints("web does not move");

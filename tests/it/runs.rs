@@ -253,6 +253,8 @@ fn no_edit_of_a_stored_plan_is_verified_resumed_or_taken_over() {
     for command in ["show --verify", "report", "resume --dryrun", "resume --yes", "rollback --yes"] {
         cluster.hawiz(&Vec::from_iter(command.split(' '))).exits_with(7).prints("was changed");
     }
+    cluster.write_file(&format!("here/runs/{run}/plan.json"), &edited("/nodes/0/how/via/1"));
+    cluster.hawiz(&["resume", "--yes"]).exits_with(7).prints("was changed");
 }
 
 #[test]

@@ -18,7 +18,7 @@ fn a_file_selects_its_groups_and_an_unknown_one_selects_all() {
     assert_eq!(selected_by("playbooks/xcat.toml tests/lab/osmh.rs"), "quick maintenance xcat upgrades contract osmh");
     assert_eq!(
         selected_by("crates/engine/src/lib.rs"),
-        "quick postgres application_with_database faults upgrades contract"
+        "quick postgres application_with_database faults recordings upgrades contract"
     );
     assert!(sh("sh tests/select names").1.starts_with("postgres "), "a comment is no group");
     assert_eq!(selected_by("a/new/file"), format!("quick {}", sh("sh tests/select names").1));

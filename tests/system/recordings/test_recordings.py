@@ -81,9 +81,8 @@ class Site:
         }
 
     def unattended(self, command):
-        ended = subprocess.run(
-            ["sh", "-c", command], cwd=self.folder, env=self.environment, input="", capture_output=True, text=True
-        )
+        place = {"cwd": self.folder, "env": self.environment}
+        ended = subprocess.run(["sh", "-c", command], **place, input="", capture_output=True, text=True, check=False)
         out = "".join(map(outline, documents(ended.stdout))) if ended.stdout.startswith("{") else ended.stdout
         return out + "".join(f"2> {line}\n" for line in ended.stderr.splitlines()), ended.returncode
 

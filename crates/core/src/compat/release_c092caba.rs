@@ -1,6 +1,5 @@
 //! The runs of c092caba have no hash of their plan, and the digests of commands leave out the functions that write to the disk.
 
-use crate::catalog::DISK;
 use crate::digest;
 use crate::plan::Plan;
 
@@ -15,7 +14,8 @@ const DISK_FUNCTIONS: [(&str, &str); 5] = [
 
 /// Whether a plan without a hash has these functions as they were released.
 pub fn has_released_disk_functions(plan: &Plan) -> bool {
-    let functions = plan.functions.iter().chain(&plan.in_force(true).functions);
-    let mut uncovered = functions.filter(|(name, _)| name.starts_with(DISK));
-    uncovered.all(|(name, text)| DISK_FUNCTIONS.contains(&(name, &digest::bytes(&text.0))))
+    let mut functions = plan.functions.iter().chain(&plan.in_force(true).functions);
+    functions.all(|(name, text)| {
+        DISK_FUNCTIONS.iter().all(|(known, digest)| known != name || *digest == digest::bytes(&text.0))
+    })
 }

@@ -176,7 +176,12 @@ impl Journal {
     /// The same for a plan whose commands are to be run. Fails if it was changed.
     pub fn load_verified(state: &Path, run_id: &str) -> Result<(Plan, Vec<Record>), Fatal> {
         let (plan, records) = Journal::load(state, run_id)?;
-        read::check_plan_matches(&plan, &records, run_id)?;
+        // The versions that stored no decisions computed the digest from other fields.
+        if plan.decisions.is_empty() {
+            read::check_plan_matches(&plan, &records, run_id)?;
+        } else {
+            read::check_plan_is_whole(&plan, &records, run_id)?;
+        }
         Ok((plan, records))
     }
 

@@ -61,6 +61,11 @@ impl Decisions {
         self.list.push((part, is_own, decision.to_string()));
     }
 
+    /// The decisions from this index on are about a change.
+    fn count_as_change(&mut self, first: usize) {
+        self.about_changes.extend(self.list[first..].iter().map(|(.., text)| text.clone()));
+    }
+
     pub fn extend(&mut self, other: Decisions) {
         self.list.extend(other.list);
         self.functions.extend(other.functions);
@@ -269,7 +274,7 @@ impl Planner<'_> {
             }
         });
         if !matches!(step.what, StepKind::Check(_)) {
-            decided.about_changes.extend(decided.list[first..].iter().map(|(.., text)| text.clone()));
+            decided.count_as_change(first);
         }
     }
 
@@ -338,7 +343,11 @@ impl Planner<'_> {
         let mut decided = std::mem::take(&mut self.out.stage_decisions);
         let shipped = written.and_then(|(_, stage)| self.pb.shipped_at(&stage.span));
         for step in &stage.steps {
+            let first = decided.list.len();
             step.for_commands(|command| self.note_command(&mut decided, command, shipped));
+            if step.is_change() {
+                decided.count_as_change(first);
+            }
         }
         for step in stage.steps.iter().filter(|step| step.if_reachable) {
             decided.note(Part::Steps, shipped.is_none(), json!(["if reachable", step.id]));
