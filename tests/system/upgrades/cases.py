@@ -119,6 +119,7 @@ def setup_needs_no_outage_and_no_full_copy(hosts: Pair) -> None:
     assert hosts.received(target) - received < BALLAST / 2, "the standby has got a full copy"
 
 
+SINCE_C092CABA = [a_killed_run_of_the_release_is_rolled_back, a_killed_run_of_the_release_is_taken_over]
 CASES = [
     the_pair_is_healthy_and_its_runs_are_known,
     a_planned_failover_loses_nothing,
@@ -126,8 +127,7 @@ CASES = [
     a_run_of_the_release_excludes_this_build,
     a_run_of_this_build_excludes_the_release,
     a_killed_run_of_the_release_is_resumed,
-    a_killed_run_of_the_release_is_rolled_back,
-    a_killed_run_of_the_release_is_taken_over,
+    *(SINCE_C092CABA if sys.argv[2] != "f96a6bc" else []),
     setup_needs_no_outage_and_no_full_copy,
 ]
 
