@@ -193,8 +193,15 @@ pub fn missing_answers(plan: &Plan, answers: &AnswersFile, yes: bool, idle: &BTr
             Gate::Ask | Gate::Open => String::new(),
         };
         if stage.gate != Gate::Open {
-            let answer = gate_answer(answers, yes, &stage.id, &stage.gate, change_since(answers, stage));
-            require("gate", &stage.id, answer, note);
+            let answer_to = |gate: &Gate| gate_answer(answers, yes, &stage.id, gate, change_since(answers, stage));
+            match answer_to(&stage.gate) {
+                None | Some(Err(_))
+                    if !plan.is_joint() && stage.needs_no_word(|step| idle.contains(&step.instance)) =>
+                {
+                    require("gate", &stage.id, answer_to(&Gate::Ask), String::new())
+                }
+                answer => require("gate", &stage.id, answer, note),
+            }
         }
         for step in remaining.into_iter().filter(|s| is_by_hand(s)) {
             require(

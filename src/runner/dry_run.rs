@@ -23,6 +23,7 @@ use hawiz_core::problem::Exit;
 use hawiz_core::problem::Fatal;
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::shell::Value;
+use hawiz_engine::inspect::InspectOptions;
 use hawiz_nodes::session::Fleet;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -42,8 +43,16 @@ impl RunPlan {
                 warn(&limit_text(limit));
             }
             let way_back = back.iter().copied().find(|back| back.plan.part_name() == loaded.plan.part_name());
-            let dry_run =
-                DryRun { loaded: &loaded, answer, values: BTreeMap::new(), run: None, resumed: None, way_back, fleet };
+            let dry_run = DryRun {
+                loaded: &loaded,
+                answer,
+                values: BTreeMap::new(),
+                run: None,
+                resumed: None,
+                undoes: None,
+                way_back,
+                fleet,
+            };
             worst = worst.most_severe(dry_run.run(common, args.offline, args.format)?);
         }
         Ok(worst)
@@ -89,6 +98,8 @@ pub struct DryRun<'a> {
     pub run: Option<&'a str>,
     /// For `resume`: the whole plan of the run, and what it has done.
     pub resumed: Option<(&'a Plan, &'a RunState)>,
+    /// For `rollback`: what the run has done.
+    pub undoes: Option<&'a RunState>,
     pub way_back: Option<&'a LoadedPlan>,
     /// Open connections to the nodes, if there are any.
     pub fleet: Option<Fleet<LoginPrompter>>,
@@ -97,7 +108,7 @@ pub struct DryRun<'a> {
 impl DryRun<'_> {
     /// Prints the plan. `offline`: contacts no node.
     pub fn run(self, common: &GlobalArgs, offline: bool, format: Option<cli::PlanFormat>) -> CommandResult {
-        let DryRun { loaded, answer, values, run, resumed, way_back, fleet } = self;
+        let DryRun { loaded, answer, values, run, resumed, undoes, way_back, fleet } = self;
         let LoadedPlan { plan, site_folder, .. } = loaded;
         let (attest, overrides) = (&*answer.attest, parse_overrides(&answer.overrides)?);
         let style = Style::stdout(color_mode(common), verbosity(common));
@@ -120,7 +131,9 @@ impl DryRun<'_> {
         // The later checks of a drill need its sandbox.
         let before_sandbox = plan.sandbox().map(|_| Plan { stages: plan.stages[..1].to_vec(), ..plan.clone() });
         let inspected = before_sandbox.as_ref().unwrap_or(plan);
-        let mut inspection = reading.inspect_with(inspected, &mut fleet, plan.activates, values, &overrides);
+        let options =
+            InspectOptions { proofs: plan.activates, values, overrides: &overrides, undoes, ..Default::default() };
+        let mut inspection = reading.inspect_with(inspected, &mut fleet, options);
         inspection.refused.extend(plan.sandbox().iter().flat_map(|drill| drill.refusals.clone()));
         inspection.warned.extend(plan.sandbox().iter().flat_map(|drill| drill.warnings.clone()));
         refusals::apply_attestations(plan, &mut inspection, attest);

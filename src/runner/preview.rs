@@ -19,7 +19,7 @@ use hawiz_control::setup::Preview;
 use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
-use std::collections::BTreeMap;
+use hawiz_engine::inspect::InspectOptions;
 
 /// Checks what a procedure would do on each of these nodes.
 pub(crate) fn of_nodes(
@@ -36,7 +36,8 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
     let (plan, reading) = (&loaded.plan, Reading::new(common, None, true)?);
     let mut fleet = readiness::read_only_fleet(common, &loaded)?.answers_within(reading.limit);
     let overrides = parse_overrides(&args.answer.overrides)?;
-    let inspection = reading.inspect_with(plan, &mut fleet, false, BTreeMap::new(), &overrides);
+    let inspection =
+        reading.inspect_with(plan, &mut fleet, InspectOptions { overrides: &overrides, ..Default::default() });
     let mut obstacles = node_refusals(plan, &inspection, &mut readiness::nodes(&mut fleet));
     // The checks of a silent node add nothing.
     if obstacles.is_empty() {

@@ -72,30 +72,16 @@ impl Reading {
         proofs: bool,
         values: BTreeMap<String, Value>,
     ) -> Inspection {
-        self.inspect_with(plan, fleet, proofs, values, &[])
+        self.inspect_with(plan, fleet, InspectOptions { proofs, values, ..Default::default() })
     }
 
     /// The same with the pairs of `--override`.
-    pub fn inspect_with(
-        &self,
-        plan: &Plan,
-        fleet: &mut dyn NodeClient,
-        proofs: bool,
-        values: BTreeMap<String, Value>,
-        overrides: &[(String, String)],
-    ) -> Inspection {
-        let mut nodes = plan.inspected_nodes(proofs, true);
+    pub fn inspect_with(&self, plan: &Plan, fleet: &mut dyn NodeClient, options: InspectOptions) -> Inspection {
+        let mut nodes = plan.inspected_nodes(options.proofs, true);
         nodes.retain(|node| node != "here");
         let view = self.view(nodes);
         let on_node = |node: &str, state: &NodeState| self.show(&view, node, state);
-        let options = InspectOptions {
-            proofs,
-            all_nodes: true,
-            values,
-            on_node: &on_node,
-            masker: environment_masker(),
-            overrides,
-        };
+        let options = InspectOptions { all_nodes: true, on_node: &on_node, masker: environment_masker(), ..options };
         let inspection = inspect_with(plan, fleet, options);
         view.finish();
         inspection

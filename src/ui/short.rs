@@ -59,14 +59,19 @@ impl<'a> Known<'a> {
     fn command(&self, step: &Step, command: &ShellCommand, part: usize) -> Option<String> {
         let declared = self.plan.short_commands.get(&step.instance).and_then(|forms| forms[part].as_deref());
         let is_script = declared.is_none();
-        // A function is no command that an administrator knows.
-        if is_script && !command.functions.is_empty() {
+        let text = command.text.to_display();
+        // An administrator knows the functions of the site's own playbook, but not those of hawiz.
+        let is_called =
+            |name: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').any(|word| word == name);
+        let is_operation = part == 0 && matches!(&step.what, StepKind::Change(change) if !change.kind.is_script());
+        let is_of_hawiz =
+            |name: &String| self.plan.is_shipped() || is_operation || name.starts_with('_') && is_called(name);
+        if is_script && command.functions.iter().any(is_of_hawiz) {
             return None;
         }
         let known = command.wants.iter().filter_map(|want| Some((want.var.clone(), self.value(&want.key)?)));
         let values: Vec<(String, Value)> =
             command.binds.iter().map(|(name, value)| (name.clone(), Value::clone(value))).chain(known).collect();
-        let text = command.text.to_display();
         let mut short = match declared {
             None => one_line(&text).map_or_else(|| text.trim().to_string(), |line| with_values(&line, &values)),
             Some(short) => with_place(&with_values(short, &values), self.before),

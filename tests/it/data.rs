@@ -337,5 +337,68 @@ fn yes_does_not_give_up_what_a_promoted_target_has_written() {
         store.run("rollback --dryrun", 0, "No undo takes what clients wrote there to a");
         store.run("rollback --yes", 4, "b has been active");
         assert_eq!(store.role("b"), "primary");
+        store.0.write_file("answers.toml", "[gates]\nrollback = 'a'\n");
+        store.run("rollback --answers answers.toml", 9, "b: undone, except for what clients may have written there");
+    }
+}
+
+#[test]
+fn the_dry_run_of_a_rollback_spares_only_the_undos_that_the_rollback_spares() {
+    for (left, is_undone) in [("primary", false), ("stopping", true)] {
+        let store = Store::new("", &["primary 10", "standby 10"]);
+        let playbook = STORE
+            .replace("done.not.sh = \"has_role primary\"", "done.sh = 'cat \"$w/$node/role\"; has_role down'")
+            .replace("undo.sh = \"set_role primary\"", "undo.sh = 'set_role primary; : >\"$w/undone\"'");
+        store.0.write_file("playbook.toml", &playbook);
+        store.at_stop(&format!("echo {left} >a/role; exit 1"));
+        store.run("deactivate --on a --yes", 6, "");
+        let shown = store.0.hawiz(&["rollback", "--dryrun"]).exits_with(0).out;
+        assert_eq!(shown.contains("set_role primary"), is_undone, "{shown}");
+        store.run("rollback --yes", 9, "");
+        assert_eq!(store.0.dir.join("w/undone").exists(), is_undone);
+    }
+}
+
+#[test]
+fn no_word_is_typed_for_a_step_without_return_that_is_done_already() {
+    let open = "{ name = 'Open', run.sh = ': >\"$w/open\"', done.sh = 'test -e \"$w/open\"', undo.none = 'no'";
+    let playbook = STORE.replace("undo.manual = \"fail over\"", &format!("no-return = 'clients write' }}, {open}"));
+    let typed = playbook.replace("stage = \"Promote\"", "stage = \"Promote\"\ngate = 'type'");
+    for (playbook, role, answer, exit) in [
+        (&playbook, "primary", "--yes", 0),
+        (&playbook, "primary", "--answers answers.toml", 0),
+        (&playbook, "standby", "--yes", 4),
+        (&typed, "primary", "--yes", 4),
+    ] {
+        let store = Store::new("", &[&format!("{role} 10"), "standby 10"]);
+        store.0.write_file("playbook.toml", playbook);
+        store.0.write_file("answers.toml", "[gates]\n'activate/promote' = 'a'\n");
+        store.run(&format!("activate --on a {answer}"), exit, if exit == 0 { "" } else { "type `a`" });
+        assert_eq!(store.0.dir.join("w/open").exists(), exit == 0);
+    }
+}
+
+#[test]
+fn a_command_that_calls_a_function_of_its_author_is_shown() {
+    Store::new("", &["primary 10", "standby 10"]).run("failover --dryrun", 0, "set_role primary");
+}
+
+#[test]
+fn a_target_that_no_step_uses_gets_a_warning() {
+    let store = Store::new("", &["primary 10", "standby 10"]);
+    let step =
+        "{ name = 'Resign', on = 'from', run.sh = ': >\"$w/x\"', done.sh = 'test -e \"$w/x\"', undo.none = 'no' }";
+    let playbook =
+        format!("format = 1\ntitle = 'Raft'\ninputs.w = {{}}\n[[failover]]\nstage = 'Elect'\nstep = [{step}]\n");
+    store.0.write_file("playbook.toml", &playbook);
+    store.both("failover --from a --to b", 0, "`--to b` is ignored");
+}
+
+#[test]
+fn validate_asks_for_the_undo_of_a_manual_step() {
+    for (undo, warns) in [("", true), (", undo.none = 'it only waits'", false)] {
+        let stage = format!("[[activate]]\nstage = 'Wait'\nstep = [{{ name = 'Wait', manual = 'wait'{undo} }}]\n");
+        let said = Store::new(&stage, &["primary 10", "standby 10"]).0.hawiz(&["validate"]).exits_with(0).err;
+        assert_eq!(said.contains("`manual` without `undo`"), warns, "{said}");
     }
 }

@@ -201,7 +201,7 @@ impl Situation {
                 let away = self.fail_over(format!("If {node} cannot be repaired"), node, false);
                 let repair = match self.lacks_nothing {
                     true => advice(
-                        format!("Correct the cause for which {node} does not serve, then check again"),
+                        format!("Find out why {node} does not serve, correct that, then check again"),
                         Command::Status,
                     ),
                     false => self.activate("If its address or route is gone", node),
@@ -273,7 +273,7 @@ impl Situation {
 
     /// The node whose service has died while its host answers, if another one can take over.
     fn dead_source(&self, state: SystemState) -> Option<&str> {
-        let has_standby = !self.with_role(|role| *role == Role::Standby).is_empty() || self.has_writable_successor();
+        let has_standby = self.has_successor();
         match (state, self.partly_active()) {
             (SystemState::NoActiveNode, _) => {
                 let mut down = self.with_role(|role| matches!(role, Role::NoStandby { .. }));

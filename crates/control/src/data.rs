@@ -41,7 +41,7 @@ impl Forecast<'_> {
             true if before_promotion.all(|step| state.has_succeeded(step)) => Moment::BeforePromotion,
             true => Moment::AfterQuestion,
         };
-        let was_begun = plan.promotions().iter().any(|step| state.steps.contains_key(&step.instance));
+        let was_begun = state.has_tried_promotion(plan);
         let (earlier, is_source_active) = (&state.data[..], !active.is_empty());
         let promotion = Promotion { plan, target, moment, record, earlier, is_source_active, was_begun };
         let comparison = examine_data(&promotion, inspection, (nodes.client, nodes.masker.clone()), self.clock);

@@ -250,8 +250,11 @@ impl Situation {
 
     /// Whether one node has the service, and no standby is there.
     pub fn has_no_standby(&self) -> bool {
-        let has_standby = !self.with_role(|role| *role == Role::Standby).is_empty() || self.has_writable_successor();
-        self.is_replicated && self.holders().len() == 1 && !has_standby
+        self.is_replicated && self.holders().len() == 1 && !self.has_successor()
+    }
+
+    pub(crate) fn has_successor(&self) -> bool {
+        !self.with_role(|role| *role == Role::Standby).is_empty() || self.has_writable_successor()
     }
 
     /// The lag of the first standby that has a problem with it.

@@ -23,6 +23,7 @@ use hawiz_core::node_client::{LookCall, LookReply, NodeClient};
 use hawiz_core::plan::{Location, Look, LookAnswer, LookPurpose, OnFailure, Plan, PreflightSet, Proof, Step, StepKind};
 use hawiz_core::records::event::{LookTaken, PeerStatus};
 use hawiz_core::records::redundancy::{Member, Rank};
+use hawiz_core::records::run_state::RunState;
 use hawiz_core::shell::{ShellCommand, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -96,12 +97,22 @@ pub struct InspectOptions<'a> {
     pub masker: Masker,
     /// `--override`: ids or instances of steps, each with the reason.
     pub overrides: &'a [(String, String)],
+    /// The steps of the plan are the undos of this run.
+    pub undoes: Option<&'a RunState>,
 }
 
 impl Default for InspectOptions<'_> {
     fn default() -> Self {
         let (values, masker) = Default::default();
-        InspectOptions { proofs: false, all_nodes: false, values, on_node: &|_, _| {}, masker, overrides: &[] }
+        InspectOptions {
+            proofs: false,
+            all_nodes: false,
+            values,
+            on_node: &|_, _| {},
+            masker,
+            overrides: &[],
+            undoes: None,
+        }
     }
 }
 
@@ -166,6 +177,7 @@ struct Inspector<'a> {
     client: &'a mut dyn NodeClient,
     masker: Masker,
     overrides: &'a [(String, String)],
+    undoes: Option<&'a RunState>,
     out: Inspection,
     known: KnownAnswers,
     /// Checks that can refuse although a change would have been made before them.
@@ -184,10 +196,10 @@ struct Inspector<'a> {
 
 impl<'a> Inspector<'a> {
     fn new(plan: &'a Plan, client: &'a mut dyn NodeClient, options: InspectOptions<'a>) -> Self {
-        let InspectOptions { values, masker, overrides, .. } = options;
+        let InspectOptions { values, masker, overrides, undoes, .. } = options;
         let (out, early) = (Inspection { values, ..Inspection::default() }, plan.preflight_set());
         let (known, dirty, behind, touched, pending, clock) = Default::default();
-        Inspector { plan, client, masker, overrides, out, known, early, dirty, behind, touched, pending, clock }
+        Inspector { plan, client, masker, overrides, undoes, out, known, early, dirty, behind, touched, pending, clock }
     }
 
     fn resolve_location(&mut self, place: &Location) -> Option<String> {

@@ -35,13 +35,7 @@ impl ResumeDryRun<'_> {
             let recheck = |step: &Step| finished_change(step, state).filter(|s| !settled.contains(&s.instance));
             stage.steps = whole.steps.iter().filter_map(|s| find_remaining(s).or_else(|| recheck(s))).collect();
         }
-        // A check that has passed before a change is finished, because that change may have made it false.
-        let was_tried = |step: &Step| state.steps.get(&step.instance).is_some_and(|it| !it.intents.is_empty());
-        let last_change = Vec::from_iter(plan.steps()).into_iter().rposition(was_tried).unwrap_or(0);
-        let has_passed = |step: &Step| {
-            !matches!(state.outcome(&step.instance), None | Some(Outcome::Failed(_) | Outcome::Unknown(_)))
-        };
-        for check in plan.steps().take(last_change).filter(|step| !step.is_change() && has_passed(step)) {
+        for check in engine::finished_checks(plan, state) {
             remaining.stages.iter_mut().for_each(|stage| stage.steps.retain(|step| step.instance != check.instance));
         }
         remaining.stages.retain(|stage| !stage.steps.is_empty());
@@ -116,8 +110,18 @@ impl ResumeDryRun<'_> {
 
     fn dry_run(&self, common: &GlobalArgs, plan: Plan, resumed: Option<(&Plan, &RunState)>) -> CommandResult {
         let (loaded, values) = (&LoadedPlan { plan, ..self.loaded.clone() }, self.state.values.clone());
-        DryRun { loaded, answer: self.answer, values, run: Some(self.run), resumed, way_back: None, fleet: None }
-            .run(common, false, None)
+        let undoes = resumed.is_none().then_some(self.state);
+        DryRun {
+            loaded,
+            answer: self.answer,
+            values,
+            run: Some(self.run),
+            resumed,
+            undoes,
+            way_back: None,
+            fleet: None,
+        }
+        .run(common, false, None)
     }
 }
 

@@ -177,6 +177,7 @@ pub fn plan() -> Plan {
         done: None,
         of: None,
         is_between: false,
+        is_typed_for_steps: false,
         phase: None,
         steps,
         digest: "0c1d".into(),

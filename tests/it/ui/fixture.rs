@@ -89,6 +89,7 @@ pub fn stage(id: &str, title: &str, owner: Option<&str>, gate: Gate, steps: Vec<
         done: None,
         of: None,
         is_between: false,
+        is_typed_for_steps: false,
         phase: None,
         steps,
         digest: "5a5a".into(),

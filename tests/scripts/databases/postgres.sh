@@ -50,6 +50,15 @@ case_a_standby_whose_replay_is_frozen_refuses_the_failover() {
   kill -s CONT "$replay"
 }
 
+case_a_standby_that_would_hold_up_the_stop_is_named_before_the_question() {
+  receiver=$(at c "select pid from pg_stat_wal_receiver")
+  kill -s STOP "$receiver"
+  put_on a 500058
+  refused 0 "has not confirmed" deactivate --on a --dryrun
+  kill -s CONT "$receiver"
+  all_have 500059
+}
+
 case_a_primary_without_a_database_that_takes_writes_gives_no_service() {
   for name in one two; do rows "create database $name"; done
   rows "alter database one set default_transaction_read_only = on"

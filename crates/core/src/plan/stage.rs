@@ -1,5 +1,6 @@
 //! A stage: the steps behind one gate, and the looks before it.
 
+use super::Undo;
 use super::{Location, Look, LookPurpose, Step};
 use crate::shell::ShellCommand;
 use serde::{Deserialize, Serialize};
@@ -14,6 +15,9 @@ pub struct Stage {
     #[serde(default)]
     pub owner: Option<String>,
     pub gate: Gate,
+    /// The gate is typed only because of its steps with `no-return`, and is asked at its turn.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_typed_for_steps: bool,
     /// Checked before the gate. If it is false, the whole stage is skipped without a question.
     #[serde(default)]
     pub when: Option<Look>,
@@ -73,11 +77,19 @@ impl Stage {
             done: None,
             of: None,
             is_between: false,
+            is_typed_for_steps: false,
             phase: None,
             steps,
             digest: String::new(),
             decisions: String::new(),
         }
+    }
+
+    /// Whether a plain yes passes its typed gate: all changes up to the last one with `no-return` are done already.
+    pub fn needs_no_word(&self, is_done: impl Fn(&Step) -> bool) -> bool {
+        let last = self.steps.iter().rposition(|step| matches!(step.undo(), Some(Undo::NoReturn(_))));
+        self.is_typed_for_steps
+            && last.is_some_and(|last| self.steps[..=last].iter().filter(|step| step.is_change()).all(is_done))
     }
 
     /// The digest that a new answers file gets.

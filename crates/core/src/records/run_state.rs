@@ -142,6 +142,10 @@ impl StepState {
     pub fn started_attempts(&self) -> usize {
         self.intents.iter().filter(|i| i.started).count()
     }
+    /// Whether a command of this run was seen to take effect.
+    pub fn was_done(&self) -> bool {
+        (self.has_succeeded || self.had_effect) && self.started_attempts() > 0
+    }
     /// Whether this run may have changed something here that was not undone.
     pub fn is_still_changed(&self) -> bool {
         self.started_attempts() > 0
@@ -375,6 +379,13 @@ impl RunState {
     /// See [`StepState::has_succeeded`].
     pub fn has_succeeded(&self, step: &crate::plan::Step) -> bool {
         self.steps.get(&step.instance).is_some_and(|s| s.has_succeeded)
+    }
+    /// Whether a command of this step may have begun.
+    pub fn was_tried(&self, step: &crate::plan::Step) -> bool {
+        self.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0)
+    }
+    pub fn has_tried_promotion(&self, plan: &crate::plan::Plan) -> bool {
+        plan.promotions().iter().any(|step| self.was_tried(step))
     }
     /// Whether this run changed anything on a node, or may have.
     pub fn has_changed_anything(&self) -> bool {

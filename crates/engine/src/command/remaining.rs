@@ -14,7 +14,8 @@ use crate::{Context, EngineResult};
 use hawiz_core::catalog::Note;
 use hawiz_core::plan::{ExitMeaning, Look, LookAnswer, LookPurpose, Plan, Step, StepKind, Undo};
 use hawiz_core::records::event::{Outcome, PeerStatus};
-use hawiz_core::records::run_state::{StepState, notes};
+use hawiz_core::records::run_state::{RunState, StepState, notes};
+use hawiz_core::shell::Value;
 use std::time::Duration;
 
 /// How many missing lines are listed.
@@ -36,14 +37,12 @@ fn prints_full_state(step: &Step) -> bool {
 
 /// Whether the check says *no* with the same output as before the change.
 pub(crate) fn as_before(cx: &Context, step: &Step, result: &LookResult) -> bool {
-    let before = cx.run.state.steps.get(&step.instance).and_then(|s| s.state_before());
-    // Old records of manual steps hold no output.
-    result.answer == LookAnswer::No && before.is_none_or(|before| *before == result.output)
+    result.answer == LookAnswer::No && prints_as_before(&cx.run.state, step, &result.output)
 }
 
-/// Whether the step was seen to be done.
-fn was_done(s: &StepState) -> bool {
-    (s.has_succeeded || s.had_effect) && s.started_attempts() > 0
+pub(crate) fn prints_as_before(state: &RunState, step: &Step, output: &Value) -> bool {
+    // Old records of manual steps hold no output.
+    state.steps.get(&step.instance).and_then(|s| s.state_before()).is_none_or(|before| before == output)
 }
 
 /// Finds out whether a step has left anything to undo.
@@ -76,7 +75,7 @@ pub fn can_check_spare_undo(plan: &Plan, step: &Step, s: &StepState) -> bool {
     let may_be_blind = earlier.any(|other| other.temporary);
     let has_gone = s.was_seen_by_rollback && s.undo.iter().any(|undo| undo.ended) && !may_be_blind;
     let is_of_catalog = step.done().is_some_and(|done| done.reading == ExitMeaning::Catalog);
-    is_of_catalog || is_by_hand || has_gone || !(was_done(s) || s.halfway)
+    is_of_catalog || is_by_hand || has_gone || !(s.was_done() || s.halfway)
 }
 
 /// Failed steps that left nothing behind. Their undo needs no question.
@@ -89,7 +88,7 @@ pub(crate) fn steps_without_effect(cx: &mut Context, steps: &[&Step]) -> EngineR
         if needs
             && cx.nodes.skip_if_unreachable(cx.run, step).is_none()
             && cx.run.plan.lost_node() != Some(&node)
-            && !was_done(s)
+            && !s.was_done()
             && s.unfinished_undo().is_none()
             && left(cx, step, &node)? == Remains::Nothing
         {
@@ -140,7 +139,7 @@ pub(crate) fn judge_failed_undo(
     why: String,
 ) -> EngineResult<Outcome> {
     let done = undo_and_check(step).and_then(|(_, done)| done);
-    let failed = !cx.run.state.steps.get(&step.instance).is_some_and(was_done);
+    let failed = !cx.run.state.steps.get(&step.instance).is_some_and(StepState::was_done);
     let (result, missing) = match done.filter(|_| remains == Remains::Unclear) {
         Some(done) => {
             let result = cx.nodes.look(cx.run, step, node, done, LookPurpose::Undone)?;
@@ -222,6 +221,9 @@ pub(crate) fn describe_rollback(cx: &Context, node: &str) -> String {
     match unseen.as_slice() {
         [] if !differences.is_empty() => {
             format!("undone, but not all is as it was before: {}", differences.join("; "))
+        }
+        [] if is_target && cx.run.history().has_promoted_standby() => {
+            "undone, except for what clients may have written there".into()
         }
         [] if has_own_data => "undone; it keeps the data that it got in this run".into(),
         [] if !kept.is_empty() => format!("undone, except for what has no undo: {}", kept.join(", ")),

@@ -43,7 +43,7 @@ pub(crate) fn before_questions(cx: &mut Context) -> EngineResult {
     if plan.procedure == Procedure::Deactivate {
         return note_standbys(cx);
     }
-    if !plan.activates || plan.promotions().iter().any(|step| cx.run.was_tried(step)) {
+    if !plan.activates || cx.run.state.has_tried_promotion(plan) {
         return Ok(());
     }
     // A resumed run does not ask the gates that were answered.
@@ -101,7 +101,7 @@ fn require(cx: &mut Context, moment: Moment) -> EngineResult {
     record.add_own(cx.run.options.own_record.as_ref(), |node| !cx.answers(node));
     let is_untouched = moment != Moment::BeforePromotion && plan.releases().all(|step| !cx.run.was_tried(step));
     let is_source_active = is_untouched && cx.run.position.active_before.is_some() && plan.lost_node().is_none();
-    let was_begun = plan.promotions().iter().any(|step| cx.run.was_tried(step));
+    let was_begun = cx.run.state.has_tried_promotion(plan);
     loop {
         let earlier = &cx.run.state.data.clone();
         let promotion = Promotion { plan, target, moment, record: &record, earlier, is_source_active, was_begun };

@@ -27,11 +27,14 @@ pub(crate) fn ask_if_needed(cx: &mut Context, from: usize) -> EngineResult {
         true => (true, GateResults::new()),
         false => forecast_changes(cx, cx.run.position.stage, from)?,
     };
+    // Those steps are checked again at their turn. So the question comes after them, before the first change.
+    let is_deferred = cx.run.plan.stages[cx.run.position.stage]
+        .needs_no_word(|step| results.get(&step.instance).is_some_and(|word| word == early::state_word(true)));
     cx.run.position.early.results = results;
-    if pending {
+    if pending && !is_deferred {
         lock_and_ask(cx)?;
     } else {
-        cx.run.position.gate = GateState::NothingLeft;
+        cx.run.position.gate = GateState::Deferred;
     }
     Ok(())
 }
@@ -123,6 +126,14 @@ pub(crate) fn refresh_after_preparation(cx: &mut Context, began: Duration) -> En
 /// Asks the gate of the current stage. `lines` are shown with it. Returns how long the answer took.
 pub(super) fn ask_gate(cx: &mut Context, lines: Vec<String>) -> EngineResult<Duration> {
     let stage = &cx.run.plan.stages[cx.run.position.stage];
+    let is_done = |step: &Step| {
+        matches!(cx.run.state.outcome(&step.instance), Some(Outcome::Already | Outcome::Skipped(_)))
+            && !cx.run.position.repeated.contains(&step.instance)
+    };
+    // An answers file may have the word.
+    let is_plain = stage.needs_no_word(is_done) && !cx.run.prompter.has_prepared(&gate_question(stage, Vec::new()));
+    let plain = is_plain.then(|| Stage { gate: Gate::Ask, ..stage.clone() });
+    let stage = plain.as_ref().unwrap_or(stage);
     loop {
         cx.run.record(Event::GateAsked { stage: stage.id.clone() })?;
         let reply = cx.run.ask(&gate_question(stage, [early::overview(cx), lines.clone()].concat()));

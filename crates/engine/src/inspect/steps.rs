@@ -1,6 +1,7 @@
 //! Follows the stages and steps of a plan as a run would, and notes what it would do with each.
 
 use super::{Inspector, PRECONDITION_DEADLINE};
+use crate::prints_as_before;
 use crate::{CheckFailure, LookResult, refusal_text};
 use hawiz_core::plan::{Check, Location, Look, LookAnswer, LookPurpose, OnFailure, Procedure, Stage, Step, StepKind};
 use hawiz_core::records::event::{LookTaken, NOT_NEEDED};
@@ -162,6 +163,12 @@ impl<'a> Inspector<'a> {
             {
                 let look = self.out.looks.last_mut().expect("it was just taken");
                 (look.answer, look.evidence) = (LookAnswer::Unsettled, "if needed after the earlier steps".into());
+            }
+            Some(LookResult { answer: LookAnswer::Yes, output, .. })
+                if self.undoes.is_some_and(|run| !prints_as_before(run, step, &output)) =>
+            {
+                let look = self.out.looks.last_mut().expect("it was just taken");
+                (look.answer, look.evidence) = (LookAnswer::No, "not as it was before the change".into());
             }
             Some(LookResult { answer: LookAnswer::Yes, output, nothing_to_do, .. }) => {
                 self.out.already += 1;

@@ -105,7 +105,7 @@ impl<'a> Run<'a> {
 
     /// Whether a command of this step may have begun in this run.
     pub(crate) fn was_tried(&self, step: &Step) -> bool {
-        self.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0)
+        self.state.was_tried(step)
     }
 
     /// A step of the current stage and those after it.

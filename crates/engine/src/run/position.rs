@@ -98,6 +98,23 @@ pub(crate) fn last_changed_step(plan: &Plan, state: &RunState) -> Option<usize> 
     plan.steps().enumerate().filter(|(_, s)| was_tried(s)).map(|(at, _)| at).last()
 }
 
+/// A check that passed before a change is finished, because that change may have made it false. Later checks still protect
+/// what is to come.
+fn is_check_finished(state: &RunState, check: &Step, is_before_change: bool) -> bool {
+    match state.outcome(&check.instance) {
+        None => false,
+        // It may have been repeated after a later change, with a value that was read again.
+        Some(Outcome::Failed(_) | Outcome::Unknown(_)) if check.on_failure != OnFailure::Continue => false,
+        Some(_) => is_before_change,
+    }
+}
+
+/// The checks that a resume does not repeat.
+pub fn finished_checks<'p>(plan: &'p Plan, state: &RunState) -> Vec<&'p Step> {
+    let before_change = plan.steps().take(last_changed_step(plan, state).unwrap_or(0));
+    before_change.filter(|step| !step.is_change() && is_check_finished(state, step, true)).collect()
+}
+
 impl<'a> Run<'a> {
     /// Whether an earlier invocation has begun to activate the target.
     pub(crate) fn has_target_started(&self) -> bool {
@@ -171,11 +188,7 @@ impl<'a> Run<'a> {
         }
         match (self.state.outcome(&step.instance), step.is_change()) {
             (None, _) => false,
-            // It may have been repeated after a later change, with a value that was read again.
-            (Some(Outcome::Failed(_) | Outcome::Unknown(_)), false) if step.on_failure != OnFailure::Continue => false,
-            // A check that passed before a change is finished, because that change may have made it
-            // false. Later checks still protect what is to come.
-            (Some(_), false) => self.position.last_changed_step.is_some_and(|last| at < last),
+            (Some(_), false) => is_check_finished(&self.state, step, Some(at) < self.position.last_changed_step),
             (Some(Outcome::Done | Outcome::Already | Outcome::Skipped(_) | Outcome::LeftOut(_)), true) => true,
             // The run continued without it.
             (Some(Outcome::Failed(_)), true) => step.on_failure == OnFailure::Continue,

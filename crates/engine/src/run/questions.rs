@@ -10,9 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GateState {
     NotAsked,
-    /// The checks found nothing left to change. If a change is needed after all, the gate is asked
-    /// first.
-    NothingLeft,
+    /// The checks found the next changes done. The gate is asked before the first one that is needed.
+    Deferred,
     Passed,
 }
 

@@ -7,25 +7,14 @@ use super::lasting::History;
 use hawiz_core::plan::{Look, Operation, Plan, Step, StepKind, Undo};
 use hawiz_core::records::active_node::FailoverRefusal;
 use hawiz_core::records::event::Outcome;
-use hawiz_core::records::run_state::RunState;
+use hawiz_core::records::run_state::{RunState, StepState};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 
 /// Says what clients would lose by the rollback of this run. `None`: nothing.
 pub fn loss_by_rollback(plan: &Plan, state: &RunState) -> Option<String> {
-    let history = History { plan, state };
-    let has_served = |step: &&Step| history.is_handed_over(step) || history.was_target_seen_active(step);
-    let is_unused = history.has_only_failed_starts() && !state.was_target_used;
-    let has_promoted = |step: &&Step| {
-        let had_effect = state
-            .steps
-            .get(&step.instance)
-            .is_some_and(|s| s.started_attempts() > 0 && (s.has_succeeded || s.had_effect));
-        had_effect && plan.data.as_ref().is_some_and(|data| data.probe.is_some() || !data.standby.is_empty())
-    };
-    // A manual undo has a question of its own.
-    let is_by_hand = plan.promotions().iter().any(|step| matches!(step.undo(), Some(Undo::Manual(_))));
-    let promotion = plan.promotions().into_iter().find(has_promoted).filter(|_| !is_by_hand);
-    history.transfers().find(has_served).filter(|_| !is_unused).or(promotion).filter(|_| !state.undoing)?;
+    if state.undoing || !(History { plan, state }).may_target_have_own_writes() {
+        return None;
+    }
     let (source, target) = (plan.source()?, plan.target.as_ref()?);
     Some(format!("{target} has been active. No undo takes what clients wrote there to {source}; a failover back does"))
 }
@@ -50,6 +39,23 @@ pub fn refuse_older_source(plan: &Plan, last: Option<&str>) -> Result<(), Failov
 }
 
 impl<'p> History<'p, '_> {
+    /// Whether clients may have written to the target's own copy of the data.
+    fn may_target_have_own_writes(&self) -> bool {
+        let History { plan, state } = *self;
+        let has_served = self.transfers().any(|step| self.is_handed_over(step) || self.was_target_seen_active(step));
+        let is_unused = self.has_only_failed_starts() && !state.was_target_used;
+        // A manual undo has a question of its own.
+        let is_by_hand = plan.promotions().iter().any(|step| matches!(step.undo(), Some(Undo::Manual(_))));
+        has_served && !is_unused || self.has_promoted_standby() && !is_by_hand
+    }
+
+    pub(crate) fn has_promoted_standby(&self) -> bool {
+        let is_replicated =
+            self.plan.data.as_ref().is_some_and(|data| data.probe.is_some() || !data.standby.is_empty());
+        let was_done = |step: &&Step| self.state.steps.get(&step.instance).is_some_and(StepState::was_done);
+        is_replicated && self.plan.promotions().iter().any(was_done)
+    }
+
     /// Whether the target has taken copied folders, and no start has succeeded there. What a failed one wrote is kept aside.
     pub(crate) fn has_only_failed_starts(&self) -> bool {
         let is_tried_on_target = |step: &&Step| {

@@ -108,6 +108,7 @@ impl Planner<'_> {
         let title = self.stage_title(&title, cast, &stage.span);
         let about = self.stage_title(&stage.about, cast, &stage.span);
         let gate = self.gate(stage, &steps, cast);
+        let is_typed_for_steps = stage.gate.is_none() && matches!(gate, plan::Gate::Type(_)) && !cast.failover;
         self.ask_for_missing_roles(before);
         if steps.is_empty() {
             return None;
@@ -134,6 +135,7 @@ impl Planner<'_> {
             done,
             of,
             is_between,
+            is_typed_for_steps,
             phase,
             ..plan::Stage::new(id, title, gate, steps)
         };

@@ -467,6 +467,13 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
         let hint = "say one: `undo.sh`, `undo.manual`, `undo.none = \"why\"`, or `no-return = \"why\"`";
         r.error_missing(&raw.span, "`run.sh` does not say how it is undone", hint);
     }
+    if let (Some(at), false) = (&raw.manual.key, raw.undo.given() || raw.no_return.given() || undo_meant) {
+        r.warn(
+            at,
+            "`manual` without `undo`: a rollback will ask the operator to take it back, and an unattended one cannot finish",
+            "say how: `undo.manual = …`; if there is nothing to take back, say why: `undo.none = …`",
+        );
+    }
     let no_check = matches!(raw.verify.value.as_deref(), Some(RawVerify::None));
     let is_operation = raw.run.value.is_some() && !run_sh;
     if let (Some(at), true) = (&raw.verify.key, no_check && (raw.done.given() || is_operation)) {
