@@ -172,10 +172,16 @@ class Trial:
         code = self.confirmed(lost, "run", "rejoin", "--on", lost.name)
         if code != 0 and f"hawiz run clone --on {lost.name}" in " ".join(self.said.split()):
             code = self.confirmed(lost, "run", "clone", "--on", lost.name)
+            # The playbook's page asks for this promise.
+            if code == REFUSED and "these tables without transactions: app.notes" in self.said:
+                promise = "clone/can-the-primary-be-copied/consistent=nobody writes to it"
+                code = self.confirmed(lost, "run", "clone", "--on", lost.name, "--override", promise)
         if code != 0:
             raise Wrong(f"the lost primary does not become a standby: exit {code}")
         self.cluster.follow_notes(target, self.said)
-        if self.hawiz("status") != 0 and "hawiz settle" in self.said and self.confirmed(lost, "settle", "--reason", "it is back") != 0:
+        # The advice repeats the options that name the site.
+        is_pending = self.hawiz("status") != 0 and re.search(r"hawiz (--\S+ \S+ )*settle", self.said)
+        if is_pending and self.confirmed(lost, "settle", "--reason", "it is back") != 0:
             raise Wrong("`settle` fails")
         self.is_whole(target)
 
