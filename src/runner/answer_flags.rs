@@ -69,5 +69,8 @@ fn can_be_overridden(plan: &Plan, step: &Step) -> bool {
 }
 
 fn is_about_data(plan: &Plan, id: &str) -> bool {
-    plan.activates && plan.data.is_some() && hawiz_core::compat::release_c092caba::overrides_data(id, None)
+    // The rollback of a deactivation promotes its node.
+    (plan.activates || plan.closing.is_some())
+        && plan.data.is_some()
+        && hawiz_core::compat::release_c092caba::overrides_data(id, None)
 }

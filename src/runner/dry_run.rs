@@ -1,6 +1,7 @@
 //! `--dryrun`: the plan with the results of checks made now. Changes nothing and asks nothing.
 
 use super::answer_flags::{self, parse_overrides};
+use super::clock::PlainClock;
 use super::plans::{RunPlan, SystemPlan};
 use super::start::{can_return, limit_text};
 use crate::cli::{self, AnswerArgs, GlobalArgs, OutputArg, RunArgs};
@@ -15,6 +16,7 @@ use crate::ui::layout::wrap_indented;
 use crate::ui::plan::{PlanFormat, render};
 use crate::ui::questions::application::listed;
 use crate::ui::{OutputFormat, Style};
+use hawiz_control::data::Forecast;
 use hawiz_control::refusals;
 use hawiz_core::escape::escape_line;
 use hawiz_core::node_client::NodeClient;
@@ -98,8 +100,8 @@ pub struct DryRun<'a> {
     pub run: Option<&'a str>,
     /// For `resume`: the whole plan of the run, and what it has done.
     pub resumed: Option<(&'a Plan, &'a RunState)>,
-    /// For `rollback`: what the run has done.
-    pub undoes: Option<&'a RunState>,
+    /// For `rollback`: the same.
+    pub undoes: Option<(&'a Plan, &'a RunState)>,
     pub way_back: Option<&'a LoadedPlan>,
     /// Open connections to the nodes, if there are any.
     pub fleet: Option<Fleet<LoginPrompter>>,
@@ -131,8 +133,13 @@ impl DryRun<'_> {
         // The later checks of a drill need its sandbox.
         let before_sandbox = plan.sandbox().map(|_| Plan { stages: plan.stages[..1].to_vec(), ..plan.clone() });
         let inspected = before_sandbox.as_ref().unwrap_or(plan);
-        let options =
-            InspectOptions { proofs: plan.activates, values, overrides: &overrides, undoes, ..Default::default() };
+        let options = InspectOptions {
+            proofs: plan.activates,
+            values,
+            overrides: &overrides,
+            undoes: undoes.map(|(_, state)| state),
+            ..Default::default()
+        };
         let mut inspection = reading.inspect_with(inspected, &mut fleet, options);
         inspection.refused.extend(plan.sandbox().iter().flat_map(|drill| drill.refusals.clone()));
         inspection.warned.extend(plan.sandbox().iter().flat_map(|drill| drill.warnings.clone()));
@@ -160,6 +167,11 @@ impl DryRun<'_> {
             nodes,
         );
         inspection.warned.extend(losses);
+        if let Some((plan, state)) = undoes {
+            let forecast = Forecast { plan, state, own_record: None, overrides: &overrides, clock: &PlainClock };
+            let losses = forecast.add_to_rollback(&mut inspection, nodes);
+            inspection.warned.extend(losses);
+        }
         let (locked, unknown) = readiness::lock_holder(plan, &inspection, &mut fleet, run);
         inspection.refused.extend(unknown);
         let mut observations = readiness::observations(&inspection, &mut fleet, plan);

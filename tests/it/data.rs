@@ -402,3 +402,78 @@ fn validate_asks_for_the_undo_of_a_manual_step() {
         assert_eq!(said.contains("`manual` without `undo`"), warns, "{said}");
     }
 }
+
+#[test]
+fn a_silent_standby_is_not_taken_for_the_node_that_was_deactivated() {
+    let store = Store::new(PROBE, &["primary L:1-2@x:4-9@x", "standby L:1-2@x", "standby L:1-2@x:4-5@x"]);
+    store.run("deactivate --on a --yes", 0, "");
+    store.set("b", "off 0");
+    store.run("status", 7, "hawiz activate --on a --attest b");
+    store.both("failover --from b --to c --unplanned --attest b", 4, "a has more than c");
+}
+
+#[test]
+fn the_remedy_for_a_dead_primary_with_old_files_is_a_failover() {
+    let store = Store::new(PROBE, &["standby 10", "standby 10"]);
+    store.run("activate --on a --yes", 0, "");
+    store.set("a", "down 7");
+    store.both("activate --on a", 4, "hawiz failover --from a --to b");
+    store.both("failover --from a --to b", 0, "");
+}
+
+#[test]
+fn the_choice_of_the_target_names_a_node_that_was_left_out() {
+    let store = Store::new(PROBE, &["off 10", "down 9", "standby 7"]);
+    store.both("failover --from a --unplanned --attest a", 4, "b is no candidate");
+}
+
+#[test]
+fn a_rollback_does_not_promote_a_node_that_has_restarted_from_older_files() {
+    let halt = "[[failover]]\nstage = 'Halt'\nphase = 'handover'\n\
+        step = [{ name = 'Halt', on = 'to', check.sh = 'test -e \"$w/go-on\"' }]\n";
+    for (command, exit, remedy) in [("deactivate --on a", 0, "activate --on b"), ("failover", 6, "resume")] {
+        for (then, code, says) in [(remedy, 0, ""), ("rollback --override data=known", 9, "but it may have lost data")]
+        {
+            let store =
+                Store::new(&format!("{PROBE}{}", if exit == 0 { "" } else { halt }), &["primary 10", "standby 10"]);
+            store.at_stop("echo 12 | tee a/rows >b/rows");
+            store.run(&format!("{command} --yes"), exit, "");
+            store.run("rollback --dryrun", 0, "");
+            store.set("a", "down 11");
+            store.run("rollback --dryrun", 4, "b has more than a");
+            store.run(
+                "rollback --yes",
+                if exit == 0 { 4 } else { exit },
+                &format!("keep the data of b: hawiz {remedy}"),
+            );
+            assert_eq!(store.role("a"), "down");
+            store.0.write_file("w/go-on", "");
+            store.run(&format!("{then} --yes"), code, says);
+        }
+    }
+}
+
+#[test]
+fn activate_states_a_loss_that_no_node_can_make_good() {
+    let store = Store::new(PROBE, &["primary 10", "standby 10"]);
+    store.run("deactivate --on a --yes", 0, "");
+    assert!(!store.0.hawiz(&["activate", "--on", "b", "--dryrun"]).exits_with(0).out.contains("lost"));
+    store.set("a", "down 5");
+    store.set("b", "standby 5");
+    store.run("rollback --dryrun", 0, "a may have lost data");
+    store.both("activate --on b", 0, "b lacks writes that a had when it was deactivated (then: 10; now: 5)");
+    // A server that has died.
+    store.set("a", "standby 5");
+    store.set("b", "down 5");
+    store.run("activate --on a --dryrun", 0, "What it has acknowledged and a has not received is lost");
+    store.run("deactivate --on b --yes", 0, "");
+    store.both("activate --on a", 0, "What it has acknowledged and a has not received is lost");
+}
+
+#[test]
+fn the_way_to_service_is_a_rollback_if_the_target_lacks_the_last_writes() {
+    let store = Store::new(PROBE, &["primary 10", "standby 10"]);
+    store.at_stop("echo 11 >a/rows");
+    store.run("failover --yes", 6, "To restore service: hawiz rollback");
+    store.run("rollback --yes", 9, "a: active again");
+}

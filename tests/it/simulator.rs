@@ -200,7 +200,8 @@ fn no_promotion_loses_a_write_that_could_be_reached() {
     let systems =
         [(2, true), (3, true), (2, false), (3, false)].map(|(nodes, has_probe)| logs::system(nodes, has_probe));
     let mut promotions = 0;
-    for seed in seeds(0..1000) {
+    // A longer campaign has found the last one.
+    for seed in seeds(0..1000).chain([73209]) {
         let (system, events) = (&systems[seed as usize % 4], generate(logs::events(), seed, 5));
         let played = logs::play(system, &events.current());
         promotions += played.promotions;

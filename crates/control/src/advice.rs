@@ -227,7 +227,10 @@ impl Situation {
 
     /// No node that answers is active.
     fn replace_silent_node(&self) -> Vec<Advice> {
-        let lost = match (self.last_active(), &self.unknown()[..]) {
+        // A node that was deactivated has the newest data, too.
+        let recorded = self.record.as_ref().and_then(|record| record.last_active());
+        let last = self.last_active().or(recorded.filter(|node| self.inactive().contains(node)));
+        let lost = match (last, &self.unknown()[..]) {
             (Some(last), _) if self.inactive().contains(&last) => {
                 return vec![self.activate("Unless another node has taken over and has newer data", last)];
             }

@@ -6,8 +6,8 @@ use hawiz_core::plan::{DATA, Plan};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::system_record::SystemRecord;
-use hawiz_engine::Clock;
 use hawiz_engine::inspect::{Inspection, examine_data};
+use hawiz_engine::{Clock, undo_activates};
 
 pub struct Forecast<'a> {
     pub plan: &'a Plan,
@@ -44,7 +44,24 @@ impl Forecast<'_> {
         let was_begun = state.has_tried_promotion(plan);
         let (earlier, is_source_active) = (&state.data[..], !active.is_empty());
         let promotion = Promotion { plan, target, moment, record, earlier, is_source_active, was_begun };
-        let comparison = examine_data(&promotion, inspection, (nodes.client, nodes.masker.clone()), self.clock);
+        self.examine(&promotion, inspection, nodes)
+    }
+
+    /// The same for the rollback of the run.
+    pub fn add_to_rollback(&self, inspection: &mut Inspection, nodes: &mut Nodes) -> Vec<String> {
+        let Forecast { plan, state, .. } = *self;
+        let Some(target) = &undo_activates(plan, state) else { return Vec::new() };
+        let (moment, record, earlier) = (Moment::BeforeRollback, &SystemRecord::default(), &state.data[..]);
+        let was_begun = state.has_tried_promotion(plan);
+        self.examine(
+            &Promotion { plan, target, moment, record, earlier, is_source_active: false, was_begun },
+            inspection,
+            nodes,
+        )
+    }
+
+    fn examine(&self, promotion: &Promotion, inspection: &mut Inspection, nodes: &mut Nodes) -> Vec<String> {
+        let comparison = examine_data(promotion, inspection, (nodes.client, nodes.masker.clone()), self.clock);
         let is_overridden = self.overrides.iter().any(|(id, _)| comparison.is_overridden_by(id));
         let mut stated = Vec::new();
         for finding in comparison.findings {

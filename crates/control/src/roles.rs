@@ -65,7 +65,14 @@ impl Search<'_, '_> {
         }
         let (node, why) = redundancy::choose_target(&inspection.members, &data, roles.from.as_deref(), self.attest)
             .map_err(refused)?;
-        Ok(Some(format!("{} takes over: {why}", roles.to.insert(node))))
+        let mut text = format!("{node} takes over: {why}");
+        for other in inspection.members.iter().filter(|it| roles.from.as_ref() != Some(&it.node)) {
+            if other.state == MemberState::Down {
+                text += &format!("; {} is no candidate: {}", other.node, other.evidence);
+            }
+        }
+        roles.to = Some(node);
+        Ok(Some(text))
     }
 
     /// An attested node that does not answer counts as inactive.

@@ -110,7 +110,7 @@ impl ResumeDryRun<'_> {
 
     fn dry_run(&self, common: &GlobalArgs, plan: Plan, resumed: Option<(&Plan, &RunState)>) -> CommandResult {
         let (loaded, values) = (&LoadedPlan { plan, ..self.loaded.clone() }, self.state.values.clone());
-        let undoes = resumed.is_none().then_some(self.state);
+        let undoes = resumed.is_none().then_some((&self.loaded.plan, self.state));
         DryRun {
             loaded,
             answer: self.answer,

@@ -70,6 +70,22 @@ case_the_time_limit_ends_the_wait_for_a_frozen_standby() {
   refused 9 "rolled back" rollback "$(ls "$dir/state/runs" | tail -n 1)" --yes
 }
 
+case_a_rollback_does_not_promote_an_older_snapshot() {
+  tell a SAVE
+  all_have 500070
+  hz deactivate --on a --yes
+  crash a
+  serve a
+  await tell a PING
+  if has a 500070; then fail "a has saved the last write"; fi
+  refused 4 "b has more than a" rollback --yes
+  hz activate --on b --yes
+  primary=b
+  all_have 500071
+  has a 500070
+  begin_on a
+}
+
 case_a_primary_whose_acl_lets_nobody_write_gives_no_service() {
   ask "$vip" "ACL SETUSER default -@write"
   refused 4 "lets no user write" status

@@ -148,6 +148,10 @@ impl Position {
         self.logs.is_empty() && self.may_have_more
     }
 
+    pub fn is_exact(&self) -> bool {
+        !self.may_have_more
+    }
+
     pub fn has_histories(&self) -> bool {
         self.logs.values().flatten().any(|interval| interval.history.is_some())
     }
@@ -195,7 +199,9 @@ impl Position {
                 continue;
             }
             let newest = theirs.iter().rev().find_map(|interval| interval.history.as_ref());
-            has_left = mine.iter().filter_map(|it| it.history.as_ref()).rev().skip(1).any(|it| Some(it) == newest);
+            // A history with a gap has several intervals.
+            let mut own = mine.iter().rev().filter_map(|interval| interval.history.as_ref());
+            has_left = own.next() != newest && own.any(|history| Some(history) == newest);
             if !has_left {
                 return false;
             }

@@ -17,6 +17,7 @@ pub enum Moment {
     BeforeQuestion,
     AfterQuestion,
     BeforePromotion,
+    BeforeRollback,
 }
 
 /// A loss, or a doubt about the data.
@@ -123,10 +124,30 @@ impl Promotion<'_> {
                 let absent = self.last().filter(|last| *last != self.target && of(last).is_none());
                 let unnamed = absent.or(dead).filter(|node| findings.iter().all(|finding| finding.node != *node));
                 findings.extend(unnamed.map(|node| self.unmeasured_loss(node, target)));
+                if findings.iter().all(|finding| Some(finding.node.as_str()) != self.last()) {
+                    findings.extend(self.loss_since_last_primary(target));
+                }
                 findings.extend(self.loss_on_target(target));
             }
         }
         findings
+    }
+
+    /// For `activate`: the writes of the last primary that its own files may lack too, after a crash.
+    fn loss_since_last_primary(&self, target: &NodeData) -> Option<Finding> {
+        let last = self.last().filter(|_| self.plan.source().is_none() && !target.is(Role::Primary))?;
+        let Some(had) = self.record.former.as_ref().and_then(|former| former.position.as_ref()) else {
+            return (last != self.target).then(|| self.unmeasured_loss(last, target));
+        };
+        let relation = target.position.relation_to(had);
+        let lacks = if relation.lacks_writes() { "lacks" } else { "may lack" };
+        let text = format!(
+            "{} {lacks} writes that {last} had when it was deactivated (then: {had}; now: {}); any such write is lost. {}",
+            self.target,
+            target.position,
+            target.describe_age()
+        );
+        (had.is_exact() && !relation.has_all()).then(|| Finding::stated(last, text))
     }
 
     /// The operator has accepted the data that the target had then. A restart from older files loses some of it.
@@ -134,12 +155,8 @@ impl Promotion<'_> {
         let then = self.earlier.iter().rev().filter(|then| then.accepted).find_map(|then| then.of(self.target))?;
         let is_replaced = self.was_begun || self.plan.handover_steps().any(|step| step.is_change());
         let is_comparable = then.is(Role::Standby) && !then.position.is_unknown() && !is_replaced;
-        let text = format!(
-            "{} may have lost data since this run examined it (then: {}; now: {})",
-            self.target, then.position, target.position
-        );
         (is_comparable && !target.position.relation_to(&then.position).has_all())
-            .then(|| Finding::refusal(self.target, text))
+            .then(|| Finding::refusal(self.target, describe_shrinking(then, target)))
     }
 
     /// What is lost with a node whose last writes cannot be read.
@@ -230,7 +247,9 @@ impl Promotion<'_> {
     fn command_for(&self, other: &NodeData) -> SuggestedCommand {
         let (lost, node) = (self.plan.lost_node(), other.node.clone());
         let mut attest = self.plan.off.clone();
-        match self.plan.source() {
+        // The server of the active node has died, and its host may still have the address.
+        let dead = self.record.active.as_deref().filter(|active| *active == self.target);
+        match self.plan.source().or(dead) {
             Some(from) if from != node && !other.is(Role::Down) => SuggestedCommand::Failover {
                 from: Some(from.into()),
                 to: Some(node),
@@ -275,7 +294,14 @@ impl Promotion<'_> {
     }
 }
 
-fn describe(keeper: &NodeData, other: &NodeData, relation: Relation) -> String {
+pub(super) fn describe_shrinking(then: &NodeData, now: &NodeData) -> String {
+    format!(
+        "{} may have lost data since this run examined it (then: {}; now: {})",
+        now.node, then.position, now.position
+    )
+}
+
+pub(super) fn describe(keeper: &NodeData, other: &NodeData, relation: Relation) -> String {
     let (one, two) = (&other.node, &keeper.node);
     let shown = |data: &NodeData| data.problem.clone().unwrap_or_else(|| data.position.to_string());
     let positions = format!("{one}: {}; {two}: {}", shown(other), shown(keeper));

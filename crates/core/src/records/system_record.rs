@@ -12,6 +12,7 @@
 //! Answers of fence devices are collected from all records, whatever their epoch, because the node
 //! in question can no longer be asked.
 
+use crate::data::Position;
 use crate::plan::Owned;
 use crate::shell::{ShellCommand, Stdin, StdinPart};
 use serde::{Deserialize, Serialize};
@@ -82,6 +83,9 @@ pub struct FormerNode {
     pub node: String,
     /// The nodes that passed the checks of `standby` just before.
     pub standbys: Vec<String>,
+    /// Where its writes ended. `None` unless hawiz has stopped it as a primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<Position>,
 }
 
 /// The number of closed pending clean-ups that are kept.
@@ -294,6 +298,8 @@ impl SystemRecord {
             out += &format!("unfinished {}\n", in_one_line(run));
         }
         out.extend(self.former.iter().map(|it| format!("former {}\t{}\n", it.node, it.standbys.join("\t"))));
+        let position = self.former.as_ref().and_then(|former| former.position.clone());
+        out.extend(position.map(|position| format!("former-position {}\n", String::from(position))));
         out.extend(self.name.iter().map(|name| format!("name {}\n", in_one_line(name))));
         out.extend(self.marks.iter().map(|mark| format!("mark {mark}\n")));
         out.extend(self.owns.iter().map(|owned| format!("owns {}\n", in_one_line(&owned.to_string()))));
@@ -341,8 +347,10 @@ impl SystemRecord {
                 "unfinished" => record.unfinished = Some(words.into()),
                 "former" => {
                     let mut names = words.split_whitespace().map(String::from);
-                    record.former = names.next().map(|node| FormerNode { node, standbys: names.collect() });
+                    record.former =
+                        names.next().map(|node| FormerNode { node, standbys: names.collect(), position: None });
                 }
+                "former-position" => record.former.iter_mut().for_each(|it| it.position = Position::parse(words).ok()),
                 "name" => record.name = Some(words.into()),
                 "mark" => record.marks.push(words.into()),
                 "owns" => record.owns.extend(Owned::parse(words)),
@@ -437,7 +445,11 @@ mod tests {
 
     #[test]
     fn a_deactivated_node_is_stored_with_its_standbys() {
-        let former = Some(FormerNode { node: "a".into(), standbys: vec!["b".into(), "c".into()] });
+        let former = Some(FormerNode {
+            node: "a".into(),
+            standbys: vec!["b".into(), "c".into()],
+            position: Position::parse("L:1-5@x,slack=17").ok(),
+        });
         let record = SystemRecord { active: None, former, ..register() };
         assert_eq!(SystemRecord::from_text("xcat", &record.to_text()), Some(record));
     }

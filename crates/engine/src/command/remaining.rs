@@ -219,6 +219,7 @@ pub(crate) fn describe_rollback(cx: &Context, node: &str) -> String {
     let kept = cx.run.plan.steps().filter(has_run_here).filter(|step| was_kept(step) && step.done().is_some());
     let kept: Vec<String> = kept.map(|step| format!("`{}`", cx.run.title(step))).collect();
     match unseen.as_slice() {
+        [] if cx.run.position.may_lack_data.as_deref() == Some(node) => "undone, but it may have lost data".into(),
         [] if !differences.is_empty() => {
             format!("undone, but not all is as it was before: {}", differences.join("; "))
         }

@@ -86,6 +86,7 @@ pub(crate) fn standby_fault<C: DataContext>(
 
 pub(crate) fn examine<C: DataContext>(promotion: &Promotion, cx: &mut C) -> Result<DataComparison, C::Stop> {
     let mut comparison = match promotion.plan.probe() {
+        Some(_) if promotion.moment == Moment::BeforeRollback => compare_for_rollback(promotion, cx)?,
         Some(step) => compare_positions(promotion, step, cx)?,
         None => DataComparison::default(),
     };
@@ -94,6 +95,16 @@ pub(crate) fn examine<C: DataContext>(promotion: &Promotion, cx: &mut C) -> Resu
         comparison.findings.extend(finding);
     }
     Ok(comparison)
+}
+
+fn compare_for_rollback<C: DataContext>(promotion: &Promotion, cx: &mut C) -> Result<DataComparison, C::Stop> {
+    let Promotion { plan, target, .. } = *promotion;
+    let mut nodes = probe(plan, cx, Some(&[target]))?;
+    if nodes.iter().any(|data| !promotion.is_still_primary(data)) {
+        let others = Vec::from_iter(plan.all.iter().map(String::as_str).filter(|node| *node != target));
+        nodes.extend(probe(plan, cx, Some(&others))?);
+    }
+    Ok(DataComparison { findings: promotion.judge_rollback(&nodes), nodes, accepted: false })
 }
 
 fn compare_positions<C: DataContext>(

@@ -2,8 +2,8 @@
 //!
 //! Invariant: only this module remembers that the data is proven.
 
-use super::captures;
-use super::examine::{DataContext, examine, standby_fault};
+use super::examine::{DataContext, examine};
+use super::{captures, deactivation};
 use crate::checks::failure::{FailureAction, decide_after_failure};
 use crate::command::failed::{CheckFailure, Failure};
 use crate::prover::data::{DataProven, known};
@@ -11,8 +11,7 @@ use crate::run::answers::{Freshness, Subject};
 use crate::{Context, EngineResult, Halt, LookRequest, LookResult};
 use hawiz_core::data::{DataComparison, Moment, Promotion, Role};
 use hawiz_core::plan::{DATA, Location, OnFailure, Procedure, Step};
-use hawiz_core::records::event::{Event, Outcome, PeerStatus};
-use hawiz_core::records::system_record::FormerNode;
+use hawiz_core::records::event::{Event, Outcome};
 use hawiz_core::shell::Word;
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use std::time::Duration;
@@ -41,7 +40,7 @@ pub(crate) fn before_questions(cx: &mut Context) -> EngineResult {
     }
     cx.run.remember(Subject::DataExamined);
     if plan.procedure == Procedure::Deactivate {
-        return note_standbys(cx);
+        return deactivation::note_standbys(cx);
     }
     if !plan.activates || cx.run.state.has_tried_promotion(plan) {
         return Ok(());
@@ -71,27 +70,6 @@ pub(crate) fn before_changes(cx: &mut Context, changes: &[(&Step, &str)]) -> Eng
         }
         cx.run.remember(Subject::DataProven);
     }
-}
-
-/// Finds out who follows a node that is about to be deactivated. Afterwards no check could tell.
-fn note_standbys(cx: &mut Context) -> EngineResult {
-    let plan = cx.run.plan;
-    let (Some(data), Some(closing)) = (&plan.data, &plan.closing) else { return Ok(()) };
-    let is_recorded = cx.nodes.system_record(cx.run).is_some_and(|record| record.active == plan.target);
-    if !is_recorded
-        && !cx.run.position.is_resumed
-        && !matches!(cx.prover.run_proof(cx.run, cx.nodes, closing)?, PeerStatus::Active(_))
-    {
-        return Ok(());
-    }
-    let mut former = FormerNode { node: closing.node.clone(), standbys: Vec::new() };
-    for checks in &data.standby {
-        if cx.answers(&checks.node) && standby_fault(plan, cx, checks)?.is_none() {
-            former.standbys.push(checks.node.clone());
-        }
-    }
-    cx.run.position.former = Some(former);
-    Ok(())
 }
 
 fn require(cx: &mut Context, moment: Moment) -> EngineResult {

@@ -71,7 +71,7 @@ pub(crate) fn prove_target_state(cx: &mut Context) -> EngineResult {
         return Err(Halt::Failed(format!("{node} went through {went_through}, but is not inactive: {why}")));
     }
     super::announcement::announce_kept_addresses(cx)?;
-    let Some(standby) = standby else { return Ok(()) };
+    let Some(standby) = standby else { return crate::data::deactivation::note_position(cx) };
     match cx.prover.run_proof(cx.run, cx.nodes, standby)? {
         PeerStatus::Active(why) | PeerStatus::CannotTell(why) => {
             Err(Halt::Failed(format!("{node} went through `rejoin`, but is no standby: {why}")))

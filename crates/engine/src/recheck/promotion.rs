@@ -14,7 +14,7 @@ pub fn begun_promotion<'p>(plan: &'p Plan, state: &RunState) -> Option<&'p Step>
     promotions.find(|step| !state.undoing && state.steps.contains_key(&step.instance))
 }
 
-/// Whether a check has kept a resumed failover from making its target active. Another `resume` would hardly get further.
+/// Whether the data, or a check for the second time, has kept the target from becoming active. `resume` would hardly get further.
 pub fn is_takeover_refused(plan: &Plan, state: &RunState) -> bool {
     let has_failed = |step: &Step| {
         !step.is_change()
@@ -22,9 +22,8 @@ pub fn is_takeover_refused(plan: &Plan, state: &RunState) -> bool {
             && matches!(state.outcome(&step.instance), Some(Outcome::Failed(_)))
     };
     let lacks_data = state.data.last().is_some_and(|comparison| !comparison.accepted);
-    state.was_resumed
-        && !state.undoing
-        && (lacks_data || activation(plan).take_while(|step| !step.exclusive).any(has_failed))
+    !state.undoing
+        && (lacks_data || state.was_resumed && activation(plan).take_while(|step| !step.exclusive).any(has_failed))
 }
 
 fn activation(plan: &Plan) -> impl Iterator<Item = &Step> {

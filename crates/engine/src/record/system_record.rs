@@ -158,8 +158,12 @@ impl RecordKeeper {
         let mut record = before.clone();
         let finished = matches!(verdict, Verdict::Completed | Verdict::Degraded);
         let from = plan.source().filter(|from| plan.is_source(from));
+        let was_undone =
+            |step: &hawiz_core::plan::Step| run.state.steps.get(&step.instance).is_some_and(|it| it.undone.is_some());
+        // A source that had only a part of the service before the run gets only that part back.
+        let has_its_part = service.holders() == from.as_slice() && plan.releases().any(was_undone);
         // Undos may be left on a node that does not answer.
-        let is_back = run.state.undoing && from.is_some() && service.active_node() == from;
+        let is_back = run.state.undoing && from.is_some() && (service.active_node() == from || has_its_part);
         match (&plan.procedure, verdict) {
             (Procedure::Failover, _) if finished => {
                 from.into_iter().for_each(|from| record.deactivated(from));
@@ -197,7 +201,7 @@ impl RecordKeeper {
         }
         if record.active.is_none() && plan.data.is_some() {
             let stopped = before.active.as_deref().or(from.filter(|_| run.state.has_changed_anything()));
-            let stopped = stopped.map(|node| FormerNode { node: node.into(), standbys: Vec::new() });
+            let stopped = stopped.map(|node| FormerNode { node: node.into(), standbys: Vec::new(), position: None });
             record.former = run.position.former.clone().or(record.former).or(stopped);
         }
         let run_id = &run.state.run;

@@ -9,9 +9,10 @@
 //! activate it again. Between the two, every other node is proven inactive, the target first.
 
 use crate::command::remaining::{self, Remains, active_before, nothing_to_undo, undo_and_check, undone_of};
-use crate::undo::consent::{is_source_step, may_undo, without};
+use crate::run::answers::MAX_PROOF_AGE;
+use crate::undo::consent::{is_source_step, may_undo, reactivated_node, without};
 use crate::undo::{commands, turn, unfinished};
-use crate::{Context, EngineResult, Halt};
+use crate::{Context, EngineResult, Halt, data};
 use hawiz_core::plan::{ExitMeaning, Step, Undo};
 use hawiz_core::records::event::{Event, Outcome, PeerStatus};
 use hawiz_core::records::next_step::NextStep;
@@ -80,8 +81,14 @@ pub(crate) fn roll_back_steps(cx: &mut Context) -> EngineResult {
     {
         return Err(Halt::Stopped(format!("`{}` cannot be undone: {why}", cx.run.title(step))));
     }
+    let active = reactivated_node(cx.run.plan, &cx.run.state, &steps).filter(|_| !steps.is_empty());
+    let stated = active.as_ref().map(|node| data::rollback::require(cx, node, None)).transpose()?;
+    let examined = cx.run.clock.now();
     if !may_undo(cx, &steps, source)? {
         return Err(Halt::Stopped("the rollback was declined".into()));
+    }
+    if let Some(node) = active.filter(|_| cx.run.clock.now().saturating_sub(examined) > MAX_PROOF_AGE) {
+        data::rollback::require(cx, &node, stated.as_deref())?;
     }
     let nothing = steps.is_empty() && !cx.run.state.undoing;
     let (run, hawiz) = (cx.run.state.run.clone(), env!("CARGO_PKG_VERSION").to_string());

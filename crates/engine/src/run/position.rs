@@ -37,6 +37,8 @@ pub(crate) struct Position {
     pub active_before: Option<String>,
     /// `deactivate`: its target, if that was the active node.
     pub former: Option<hawiz_core::records::system_record::FormerNode>,
+    /// The node that a rollback makes active in spite of a stated loss.
+    pub may_lack_data: Option<String>,
     /// The operator has agreed at a failure menu to the undo.
     pub undo_agreed: bool,
     /// The operator has left the run at a failure menu.
@@ -84,6 +86,7 @@ impl Position {
             early: EarlyQuestions::default(),
             is_resumed: state.has_changed_anything(),
             is_watching: false,
+            may_lack_data: None,
             has_target_answered: false,
             source_answers: Vec::new(),
             service_doubt: None,

@@ -31,7 +31,7 @@ pub(crate) fn is_source_step(plan: &Plan, step: &Step, from: &str) -> bool {
 
 /// The node that undoing these steps makes active again, if any. That happens if a deactivation is
 /// undone, or a change that took away an exclusive resource.
-fn reactivated_node(plan: &Plan, state: &RunState, steps: &[&Step]) -> Option<String> {
+pub(crate) fn reactivated_node(plan: &Plan, state: &RunState, steps: &[&Step]) -> Option<String> {
     // Undoing the steps on the source of a failover makes it active again.
     let from = plan.source().filter(|from| steps.iter().any(|s| is_source_step(plan, s, from)));
     if let Some(from) = from.filter(|_| plan.exclusive) {
