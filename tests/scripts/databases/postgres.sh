@@ -51,11 +51,17 @@ case_a_standby_whose_replay_is_frozen_refuses_the_failover() {
 }
 
 case_a_standby_that_would_hold_up_the_stop_is_named_before_the_question() {
+  [ "$route" = vip ] || return 0
+  at a "alter system set wal_sender_timeout = '10min'"
+  at a "select pg_reload_conf()"
+  all_have 500057
   receiver=$(at c "select pid from pg_stat_wal_receiver")
   kill -s STOP "$receiver"
   put_on a 500058
   refused 0 "has not confirmed" deactivate --on a --dryrun
   kill -s CONT "$receiver"
+  at a "alter system reset wal_sender_timeout"
+  at a "select pg_reload_conf()"
   all_have 500059
 }
 
