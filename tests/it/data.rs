@@ -458,6 +458,8 @@ fn activate_states_a_loss_that_no_node_can_make_good() {
     let store = Store::new(PROBE, &["primary 10", "standby 10"]);
     store.run("deactivate --on a --yes", 0, "");
     assert!(!store.0.hawiz(&["activate", "--on", "b", "--dryrun"]).exits_with(0).out.contains("lost"));
+    store.set("a", "down unknown");
+    store.run("rollback --dryrun", 0, "a may have lost data");
     store.set("a", "down 5");
     store.set("b", "standby 5");
     store.run("rollback --dryrun", 0, "a may have lost data");

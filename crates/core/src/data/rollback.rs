@@ -38,7 +38,7 @@ impl Promotion<'_> {
                 findings.push(Finding { remedy: Some(remedy), ..Finding::refusal(&other.node, text) });
             }
         }
-        if let Some(former) = former.filter(|_| findings.is_empty() && !target.position.is_unknown()) {
+        if let Some(former) = former.filter(|_| findings.is_empty()) {
             findings.push(Finding::stated(self.target, describe_shrinking(former, target)));
         }
         findings
