@@ -479,3 +479,21 @@ fn the_way_to_service_is_a_rollback_if_the_target_lacks_the_last_writes() {
     store.run("failover --yes", 6, "To restore service: hawiz rollback");
     store.run("rollback --yes", 9, "a: active again");
 }
+
+#[test]
+fn a_stray_part_of_the_service_does_not_make_its_node_the_last_primary() {
+    let address = r#"[[inactive]]
+stage = "Address"
+step = [{ name = "has no address", check.not.sh = 'test -e "$w/$node/ip"' }]
+[[deactivate]]
+stage = "Address"
+step = [{ name = "Drop", run.sh = 'rm "$w/$node/ip"', done.not.sh = 'test -e "$w/$node/ip"', undo.none = "no" }]
+"#;
+    let store = Store::new(&format!("{address}{READ}{WAIT}"), &["primary 10", "standby 10"]);
+    store.run("deactivate --on a --yes", 0, "");
+    store.0.write_file("w/b/ip", "");
+    store.both("activate --on b", 4, "hawiz deactivate --on b");
+    store.run("deactivate --on b --yes", 0, "");
+    store.both("activate --on b", 4, "hawiz failover --from a --to b");
+    store.both("failover --from a --to b", 0, "");
+}

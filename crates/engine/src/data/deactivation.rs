@@ -1,8 +1,9 @@
 //! What a deactivation notes for a later `activate` or `rollback`.
 
-use super::examine::{DataContext, probe, standby_fault};
+use super::examine::{DataContext, false_checks, probe, standby_fault};
 use crate::{Context, EngineResult};
 use hawiz_core::data::{DataComparison, NodeData, Role};
+use hawiz_core::plan::{Proof, Step, StepKind};
 use hawiz_core::records::event::{Event, PeerStatus};
 use hawiz_core::records::system_record::FormerNode;
 
@@ -17,6 +18,11 @@ pub(super) fn note_standbys(cx: &mut Context) -> EngineResult {
     {
         return Ok(());
     }
+    // A stray part of the service does not give this node newer data than the one in the record has.
+    let record = cx.nodes.system_record(cx.run).unwrap_or_default();
+    if record.last_active().is_some_and(|last| last != closing.node) && !has_whole_service(cx, closing)? {
+        return Ok(());
+    }
     let mut former = FormerNode { node: closing.node.clone(), standbys: Vec::new(), position: None };
     for checks in &data.standby {
         if cx.answers(&checks.node) && standby_fault(plan, cx, checks)?.is_none() {
@@ -25,6 +31,16 @@ pub(super) fn note_standbys(cx: &mut Context) -> EngineResult {
     }
     cx.run.position.former = Some(former);
     read_target(cx).map(drop)
+}
+
+/// A server takes writes without its address, too.
+fn has_whole_service(cx: &mut Context, inactive: &Proof) -> EngineResult<bool> {
+    let found = false_checks(cx, inactive)?;
+    let is_address = |step: &Step| match &step.what {
+        StepKind::Check(check) => check.looks.iter().all(|(_, look)| look.kind.checks_address()),
+        _ => false,
+    };
+    Ok(inactive.steps.iter().all(|step| is_address(step) || found.contains(&step)))
 }
 
 /// Reads where the writes of a primary have ended. A later crash may lose those that were not on a disk.

@@ -65,6 +65,17 @@ pub(crate) fn is_writable_standby<C: DataContext>(
     Ok(is_dead && writable_standbys(&all, None).contains(&to))
 }
 
+pub(super) fn false_checks<'p, C: DataContext>(cx: &mut C, checks: &'p Proof) -> Result<Vec<&'p Step>, C::Stop> {
+    let mut found = Vec::new();
+    for step in &checks.steps {
+        let mut results = take(cx, step, &|_, _| true)?.into_iter().filter_map(|(_, result)| result);
+        if results.any(|result| result.answer == LookAnswer::No) {
+            found.push(step);
+        }
+    }
+    Ok(found)
+}
+
 /// Why a node is not known to be a standby.
 pub(crate) fn standby_fault<C: DataContext>(
     plan: &Plan,
@@ -167,9 +178,15 @@ fn without_positions<C: DataContext>(
         return Ok(None);
     }
     if plan.failover.is_none() && data.has_handover && is_reachable {
-        let remedy = Some(SuggestedCommand::failover(Some(last), Some(target), false));
-        let text = format!("{last} was active last, and `activate` would leave out the handover");
-        return Ok(Some(Finding { remedy, ..Finding::refusal(last, text) }));
+        let mut remedy = SuggestedCommand::failover(Some(last), Some(target), false);
+        let mut text = format!("{last} was active last, and `activate` would leave out the handover");
+        if let Some(inactive) = &plan.undone
+            && !false_checks(cx, inactive)?.is_empty()
+        {
+            text += &format!(". {target} has a part of the service, which must stop before `{remedy}`");
+            remedy = SuggestedCommand::deactivate(target, plan.part_name());
+        }
+        return Ok(Some(Finding { remedy: Some(remedy), ..Finding::refusal(last, text) }));
     }
     let is_idle_source = promotion.source().is_some() && !promotion.is_source_active;
     if is_idle_source && record.last_active().map_or(!plan.is_replicated_failover(), |recorded| recorded != last) {
