@@ -79,12 +79,12 @@ case_a_node_that_is_rewound_to_an_older_timeline_keeps_nothing_of_its_own() {
   # A rewind reads its WAL from the last common checkpoint on.
   at c "alter system set wal_keep_size = '256MB'"
   at c "select pg_reload_conf(), pg_promote()"
-  put_on c 500061
+  put_on c 500081
   own=$(at c "select left(pg_walfile_name(pg_current_wal_lsn()), 8)")
   at c "checkpoint"
   hz deactivate --on c --yes
   typed rejoin/rewind-target c run rejoin --on c --yes
-  all_have 500062
+  all_have 500082
   hz activate --on a --yes
   [ -z "$(find "$dir/c/pg_wal" -name "$own*")" ] || fail "c has WAL of its own timeline"
   # A rewind by hand leaves such a file.
