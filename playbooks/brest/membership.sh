@@ -27,7 +27,8 @@ _brest_is_alone_or_member() {
 _brest_is_odd_with_target() {
   if [ "$member" = yes ]; then echo "a member already"; exit 0; fi
   rows=$(servers)
-  printf '%s\n' "$rows" | awk 'NF { n++ } END { printf "%d servers, with the new one %d\n", n, n + 1; exit n % 2 }'
+  printf '%s\n' "$rows" | awk 'NF { n++ } END { printf "%d servers, with the new one %d\n", n, n + 1; exit n % 2 }' ||
+    { echo "to go on with an even number: --set parity=any"; exit 1; }
 }
 
 # _brest_is_odd_without_target: whether an odd number of servers stays, and at least three.
@@ -35,7 +36,8 @@ _brest_is_odd_with_target() {
 _brest_is_odd_without_target() {
   rows=$(others_say servers_by $peers)
   printf '%s\n' "$rows" | awk -v id="$target_id" '
-    NF && $1 != id { n++ } END { printf "%d servers stay\n", n; exit n < 3 || n % 2 == 0 }'
+    NF && $1 != id { n++ } END { printf "%d servers stay\n", n; exit n < 3 || n % 2 == 0 }' ||
+    { echo "to go on with that number: --set parity=any"; exit 1; }
 }
 
 # _brest_zone_knows_target: fails if the zone lacks the target, or has it under another ID.

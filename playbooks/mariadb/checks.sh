@@ -163,9 +163,9 @@ _my_can_connect() {
     { echo "$node replicates from the source $link_host, which is no node. To end that: STOP SLAVE; RESET SLAVE ALL" >&2; return 1; }
 }
 
-# _my_can_continue: does the primary's log continue what this node has? For a node that is down, my_follow asks after the start.
+# _my_can_continue: does the primary's log continue what this node has? For a node that is down, my_follow asks again after the start.
 _my_can_continue() {
-  if _my_is_down; then return 0; fi
+  if _my_is_down; then _my_files_can_continue; return; fi
   my_source=$(_my_primary) && my_here=$(my_has) && _my_link || return
   [ "$link_gtid" != No ] || _my_translate >/dev/null || return
   my_there=$(there "$my_source" "select concat(@@gtid_binlog_state, ',', @@gtid_slave_pos)") || return
@@ -176,6 +176,7 @@ _my_can_continue() {
       echo ". If they were only the import of its dump: RESET MASTER on $node")" >&2
     return 1
   fi
+  [ "$link_gtid" = No ] || [ "$link_io" = Yes ] || _my_has_no_gap "$my_here" || return
   [ "$my_links $my_here" = "0 nothing" ] || return 0
   my_x=$(_my_objects) && my_said=$(_my_objects "$my_source") || return
   [ -z "$my_x$my_said" ] ||
@@ -191,14 +192,37 @@ _my_no_errant() {
   return 1
 }
 
-# _my_log_begins: prints the GTIDs before the oldest binary log.
+# _my_files_can_continue: the same by the binary log of a server that is down. It fails only if that is certain.
+_my_files_can_continue() {
+  # Crash recovery of a semi-synchronous standby removes transactions from the log.
+  case $(my_option rpl_semi_sync_slave_enabled) in '' | 0 | OFF | off) my_how=crashed ;; *) my_how= ;; esac
+  my_source=$(_my_primary) && my_here=$(my_has "$my_how" 2>/dev/null) || return 0
+  my_there=$(there "$my_source" "select concat(@@gtid_binlog_state, ',', @@gtid_slave_pos)") || return 0
+  my_x=$(_my_unknown "$(_my_last_in_domains "$my_here" "$my_here")" "$my_there")
+  if [ -n "$my_x" ]; then
+    echo "$node has transactions of its own, which the primary lacks (GTID $my_x). To copy the primary: hawiz run clone --on $node" >&2
+    return 1
+  fi
+  case $(my_option log_slave_updates) in 1 | ON | on) _my_has_no_gap "$my_here" ;; esac
+}
+
+# _my_has_no_gap LIST: fails if my_source has purged a binary log with transactions after these.
+_my_has_no_gap() {
+  my_x=$(_my_log_begins there "$my_source" 2>/dev/null) || return 0
+  my_x=$(_my_beyond "$(_my_last_in_domains "$my_x" "$1")" "$1")
+  [ -n "$my_x" ] || return 0
+  echo "the primary has purged the binary logs up to GTID $my_x, which $node needs. To copy the primary: hawiz run clone --on $node" >&2
+  return 1
+}
+
+# _my_log_begins COMMAND...: prints the GTIDs before the oldest binary log of the server that this command asks.
 _my_log_begins() {
-  my_x=$(sql "show binary logs" | awk 'NR == 1 { print $1 }') && sql "set sql_mode = ''; select binlog_gtid_pos($(_my_text "$my_x"), 4)"
+  my_x=$("$@" "show binary logs" | awk 'NR == 1 { print $1 }') && "$@" "set sql_mode = ''; select binlog_gtid_pos($(_my_text "$my_x"), 4)"
 }
 
 # _my_log_reaches_back LINES: fails if one of the lines `NODE APPLIED` is before the beginning of this node's log. That node could not follow it.
 _my_log_reaches_back() {
-  my_first=$(_my_log_begins) || return
+  my_first=$(_my_log_begins sql) || return
   printf '%s\n' "$1" | while read -r my_one my_here; do
     case $my_one in "$node" | "$from") continue ;; esac
     if [ "$my_here" = - ] || [ -z "$(_my_beyond "$my_first" "$my_here")" ]; then continue; fi

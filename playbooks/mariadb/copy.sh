@@ -57,10 +57,21 @@ _my_can_copy() {
 
 # _my_copies_consistently: fails if the primary has tables that a transaction does not hold still.
 _my_copies_consistently() {
-  my_source=$(_my_primary) || return
-  my_x=$(there "$my_source" "select coalesce(group_concat(table_schema, '.', table_name separator ', ' limit 5), '') from information_schema.tables
-    where engine in ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') and table_schema not in $(_my_own_schemas)") || return
-  [ -z "$my_x" ] || { printf '%s\n' "the copy is right only if nobody writes meanwhile to these tables without transactions: $my_x" >&2; return 1; }
+  my_source=$(_my_primary) && my_x=$(_my_tables_of "'MEMORY'") || return
+  # Each restart empties them, so applications keep only what they can make anew there.
+  [ -z "$my_x" ] || printf '%s\n' "warning: a write during the copy may stop the replication of these MEMORY tables: $my_x" >&2
+  my_x=$(_my_tables_of "'MyISAM', 'Aria', 'CSV', 'ARCHIVE'") || return
+  [ -n "$my_x" ] || return 0
+  printf '%s\n' "the copy is right only if nobody writes meanwhile to these tables without transactions: $my_x.\
+ Stop those writes, then skip this check" >&2
+  return 1
+}
+
+# _my_tables_of ENGINES: prints five tables of my_source with these engines, and the number of the others.
+_my_tables_of() {
+  there "$my_source" "select concat_ws(' and ', group_concat(table_schema, '.', table_name separator ', ' limit 5),
+    if(count(*) > 5, concat(count(*) - 5, ' more'), null)) from information_schema.tables
+    where engine in ($1) and table_schema not in $(_my_own_schemas)"
 }
 
 # _my_copies_exactly: fails if the primary has a FLOAT value that its text does not give back. A dump has only six digits of it.

@@ -16,7 +16,7 @@ _my_probe() {
   # The log of a standby need not have what it had before it began.
   printf '%s\n' "role $my_acts_as" "source server" "position $(_my_as_intervals "$my_list" "$my_logged,$link_applied")"
   if [ "$my_acts_as" = primary ]; then
-    if my_first=$(_my_log_begins 2>/dev/null); then echo "oldest $(_my_as_intervals "$my_first")"; fi
+    if my_first=$(_my_log_begins sql 2>/dev/null); then echo "oldest $(_my_as_intervals "$my_first")"; fi
   elif [ "$my_links" != 0 ]; then
     printf '%s\n' "upstream $link_host" "link $(_my_link_state) $link_error"
     my_x=$(_my_newest_data_time 2>/dev/null) || my_x=

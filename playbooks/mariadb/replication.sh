@@ -368,7 +368,8 @@ my_applied() {
     return 1
   fi
   my_x=$(printf '%s\n' "$my_said" | sed -n 's/^ *Last_SQL_Error: //p')
-  printf '%s\n' "it does not apply what it has received. $(_my_how_to_apply "$my_said")${my_x:+ It has stopped with: $my_x}" >&2
+  printf '%s\n' "it does not apply what it has received. ${my_x:+Correct the cause first. }$(_my_how_to_apply "$my_said")${my_x:+ Or give up\
+ what it has not applied: $(_my_use_link)STOP SLAVE; RESET SLAVE. It has stopped with: $my_x}" >&2
   return 3
 }
 

@@ -139,7 +139,9 @@ _pg_can_rejoin() {
   pg_find && pg_primary=$(_pg_need_primary) || return
   pg_needs=$(_pg_needs) || return
   case $pg_needs in
-  nothing) _pg_can_follow; return ;;
+  nothing)
+    _pg_can_follow || return
+    pg_why=$(_pg_missing_wal nothing) || return 0 ;;
   none) pg_why="it has no data" ;;
   empty) pg_why="its cluster is empty" ;;
   foreign) pg_why="it has another cluster than the primary (system identifier)" ;;
@@ -148,7 +150,9 @@ _pg_can_rejoin() {
   rewind)
     _pg_can_follow || return
     pg_why="it cannot be rewound without wal_log_hints or data checksums"
-    if [ "$(pg_control "wal_log_hints setting")$(pg_control "Data page checksum version")" != off0 ]; then
+    if pg_x=$(_pg_missing_wal rewind); then
+      pg_why=$pg_x
+    elif [ "$(pg_control "wal_log_hints setting")$(pg_control "Data page checksum version")" != off0 ]; then
       pg_x=$(on_primary "select current_setting('full_page_writes')::bool and
         has_function_privilege('pg_read_binary_file(text, bigint, bigint, boolean)', 'execute')" off) || return 1
       if [ "$pg_x" = t ]; then _pg_primary_reads_all && _pg_reads_all; return; fi
@@ -409,6 +413,12 @@ _pg_install_copy() {
   sync -f "$pg_data" && mv "$pg_new/PG_VERSION" "$pg_data/" && rm -rf "$pg_new" && _disk_flush "$pg_new"
 }
 
+# _pg_is_not_paused: fails on a standby whose replay an operator has paused.
+_pg_is_not_paused() {
+  [ "$(_pg_value "$node" "$all_pg_former_role")" = standby ] || return 0
+  told=$(_pg_replays) || case $told in *paused*) echo "$told" >&2; return 1 ;; esac
+}
+
 # _pg_fits_primary: fails if this node has another cluster than the primary, or needs a new copy.
 _pg_fits_primary() {
   pg_links=$all_pg_shared_link
@@ -416,7 +426,6 @@ _pg_fits_primary() {
     primary)                                              # a second primary must stop in any case
       at=$(_pg_need_primary)
       _pg_is_same_cluster "$at" || _pg_can_rejoin ;;
-    standby) _pg_can_rejoin; told=$(_pg_replays) || case $told in *paused*) echo "$told" >&2; exit 1 ;; esac ;;
     *) _pg_can_rejoin ;;
   esac
 }

@@ -115,7 +115,7 @@ _pg_target_serves() {
 # _pg_warn_of_silent_standbys: warns of each connected standby that lacks WAL and confirms none for two seconds.
 _pg_warn_of_silent_standbys() {
   pg_runs 2>/dev/null || return 0
-  pg_options='-c statement_timeout=0 -c client_min_messages=notice' sql "do \$\$ declare behind text[]; names text; begin
+  pg_said=$(pg_options='-c statement_timeout=0 -c client_min_messages=notice' sql "do \$\$ declare behind text[]; names text; begin
     if pg_is_in_recovery() then return; end if;
     behind := array(select pid || ' ' || flush_lsn from pg_stat_replication
       where flush_lsn < pg_current_wal_flush_lsn() and pid in (select pid from pg_stat_activity where datid is null));
@@ -127,5 +127,6 @@ _pg_warn_of_silent_standbys() {
     end loop;
     raise notice 'warning: the standby % has not confirmed the last writes. The stop may wait for it (wal_sender_timeout is %)',
       names, current_setting('wal_sender_timeout');
-  end \$\$" 2>&1 | sed -n 's/.*\(warning: the standby \)/\1/p' >&2
+  end \$\$" 2>&1) || echo "note: cannot tell whether the stop would wait for a standby: $(printf '%s\n' "$pg_said" | head -n 1)" >&2
+  printf '%s\n' "$pg_said" | sed -n 's/.*\(warning: the standby \)/\1/p' >&2
 }

@@ -148,6 +148,13 @@ has_upstream() {
     [ "$(_pg_standby_setting primary_slot_name)" = "$(_pg_slot)" ]
 }
 
+# _pg_login_is_outdated: does the primary refuse the login of this running standby,
+# and accept that of repl_user?
+_pg_login_is_outdated() {
+  _pg_up >/dev/null && pg_x=$(_pg_sender) && [ -z "$pg_x" ] && pg_at=$(_pg_primary) || return 1
+  _pg_login "$pg_at" "$vip" any >/dev/null 2>&1 && [ "$pg_login" != "$pg_base" ]
+}
+
 # set_upstream: writes connection and slot into the file that overrules all
 # others, and cancels the settings of _pg_targets there.
 set_upstream() {

@@ -292,3 +292,32 @@ own_timeline() {
     from pg_control_checkpoint()") || return 126
   [ "$pg_now" = t ]
 }
+
+# _pg_first_wal SEGMENT-SIZE: prints where the oldest of the files begins whose names are on stdin, as a number.
+_pg_first_wal() {
+  pg_x=$(sed -n 's/^[0-9A-F]\{8\}\([0-9A-F]\{16\}\)$/\1/p' | LC_ALL=C sort | head -n 1)
+  [ -n "$pg_x" ] && echo $(((0x${pg_x%????????} << 32) + 0x${pg_x#????????} * $1))
+}
+
+# _pg_missing_wal nothing|rewind: prints which WAL is gone that this node needs to
+# follow the primary, without or with a rewind. False unless that is certain.
+_pg_missing_wal() {
+  if _pg_up >/dev/null && [ -n "$(_pg_sender)" ]; then return 1; fi
+  pg_segment=$(pg_control "Bytes per WAL segment") && pg_here=$(_pg_position) || return 1
+  _pg_split "$pg_here"
+  pg_needed=$pg_end
+  if [ "$1" = rewind ]; then
+    pg_needed=$(_pg_primary_position "$pg_primary" | sed -n "s/.*[:,]$pg_tl=\([^,]*\),.*/\1/p")
+    [ -n "$pg_needed" ] && pg_needed=$(_pg_bytes "$pg_needed") || return 1
+    if pg_x=$(_pg_entries "$pg_data/pg_wal/" | _pg_first_wal "$pg_segment") && [ "$pg_x" -gt "$pg_needed" ]; then
+      echo "it has removed its WAL from $(_pg_lsn "$pg_needed") on, which a rewind needs"
+      return 0
+    fi
+  fi
+  # An archive may have it.
+  [ -z "$(_pg_setting restore_command)" ] || return 1
+  pg_x=$(there "$pg_primary" "select pg_ls_dir('pg_wal', true, false)" off 2>/dev/null | _pg_first_wal "$pg_segment") || return 1
+  # The last record in the files of a standby may be a switch to the next segment.
+  [ "$pg_state" != resting ] || pg_x=$((pg_x - pg_segment))
+  [ "$pg_x" -gt "$pg_needed" ] && echo "the primary has removed the WAL from $(_pg_lsn "$pg_needed") on, which $node needs"
+}

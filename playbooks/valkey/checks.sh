@@ -297,4 +297,13 @@ _kv_lag_is_acceptable() {
   has=$(kv_value master_repl_offset "$now")
   echo "$((written > has ? written - has : 0)) bytes behind"
   [ $((written - has)) -le $((max_lag * 1048576)) ]
+  # A link that brings nothing counts as up until repl-timeout, and clients would wait for it.
+  [ "$has" -lt "$written" ] || return 0
+  for kv_pause in 0.1 1 2; do
+    sleep "$kv_pause"
+    now=$(kv_info) || return 126
+    [ "$(kv_value master_repl_offset "$now")" = "$has" ] || return 0
+  done
+  echo "it has received nothing for 3 s. Check the network; to let it reconnect, on $to: CLIENT KILL TYPE master" >&2
+  return 1
 }

@@ -264,6 +264,9 @@ pub enum Command {
         /// File with answers to the questions of the run
         #[arg(long, value_name = "FILE")]
         answers: Option<PathBuf>,
+        /// Show what would happen; run the checks, change nothing
+        #[arg(long, visible_alias = "dry-run", short = 'n')]
+        dryrun: bool,
         /// How the open steps were finished; kept in the record
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,

@@ -29,6 +29,7 @@ mod wizard;
 use crate::cli::{
     self, Cli, ColorArg, Command, FailoverArgs, GlobalArgs, InputArgs, RunArgs, WaitArgs, completions, manual,
 };
+use crate::console::CommandResult;
 use crate::console::{color_mode, is_interactive, wrap_error};
 use crate::load::LoadedSite;
 use crate::runner::invocation;
@@ -137,6 +138,24 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
     // The process needs no memory back before it ends, and freeing a large playbook takes time.
     let site = |inputs: &InputArgs| LoadedSite::read(common, inputs).map(|site| Box::leak(Box::new(site)));
     let no_values = &InputArgs::default();
+    // After a refusal, and after a failover that leaves a node to be brought back, the operator needs the next command.
+    let advise = |site: &LoadedSite, args: &RunArgs, is_failover: bool, result: CommandResult| {
+        let leaves_work = || {
+            site.systems
+                .iter()
+                .filter_map(|system| system.playbook())
+                .any(|playbook| playbook.roles().is_some() || playbook.own_standby().is_some())
+        };
+        result.inspect(|exit| {
+            if !args.dryrun && (*exit == Exit::NotReady || *exit == Exit::Ok && is_failover && leaves_work()) {
+                status::print_advice(site);
+            }
+        })
+    };
+    let run = |procedure: Procedure, args: &RunArgs| {
+        let site = site(&args.set)?;
+        advise(site, args, false, procedure::run(site, &procedure, args))
+    };
     let result = match command {
         Command::Wizard => wizard::run(common, status::overview),
         Command::Demo { dir, yes, command } => match demo::run(common, dir.as_deref(), yes, &command)? {
@@ -144,10 +163,11 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
             demo::Next::Hawiz { argv, invocation } => return Ok(execute_in_demo(common, argv, invocation)),
         },
         Command::Init(args) => wizard::lead_on(common, &args, &init::write_files(common, &args)?),
-        Command::Activate(args) => procedure::run(site(&args.set)?, &Procedure::Activate, &args),
-        Command::Deactivate(args) => procedure::run(site(&args.set)?, &Procedure::Deactivate, &args),
+        Command::Activate(args) => run(Procedure::Activate, &args),
+        Command::Deactivate(args) => run(Procedure::Deactivate, &args),
         Command::Failover { target, roles, rollback_after, go } => {
-            failover::run(site(&go.set)?, &FailoverArgs { to: roles.to.or(target), ..roles }, rollback_after, &go)
+            let (site, roles) = (site(&go.set)?, FailoverArgs { to: roles.to.or(target), ..roles });
+            advise(site, &go, true, failover::run(site, &roles, rollback_after, &go))
         }
         Command::Drill(args) => drill::run(site(&args.set)?, &args),
         Command::Setup { nodes, finish, go } => setup::run(site(&go.set)?, &nodes, finish, &go, |site, roles| {
@@ -161,7 +181,7 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
                 check::run(site(&go.set)?, &checks, &FailoverArgs::default(), &go.set, WaitArgs::default(), false)
             }
             Procedure::Failover => failover::run(site(&go.set)?, &FailoverArgs::default(), None, &go),
-            other => procedure::run(site(&go.set)?, &other, &go),
+            other => run(other, &go),
         },
         // It may be for several sites, and its exit code may tell their state.
         Command::Status(args) => return status::run(common, &args),
@@ -185,12 +205,12 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
             let request = ResumeRequest { direction, run, from, dryrun, answer, answers, sets };
             resume::run(common, &LoadedSite::current(common), &request)
         }
-        Command::Settle { close: Some(node), reason, .. } => {
-            settle::close(site(no_values)?, &node, reason.as_deref().unwrap_or_default())
+        Command::Settle { close: Some(node), reason, dryrun, .. } => {
+            settle::close(site(no_values)?, &node, reason.as_deref().unwrap_or_default(), dryrun)
         }
-        Command::Settle { node, answer, answers, reason, close: None } => {
+        Command::Settle { node, answer, answers, reason, dryrun, close: None } => {
             let site = site(&InputArgs { answers, ..InputArgs::default() })?;
-            settle::run(site, node.as_deref(), &answer, reason.as_deref())
+            settle::run(site, node.as_deref(), &RunArgs { dryrun, answer, ..RunArgs::default() }, reason.as_deref())
         }
         Command::Unlock { node, reason, wait, stop } => unlock::run(site(no_values)?, &node, &reason, wait, stop),
         Command::Runs { last, all } => runs::list(common, last, all),

@@ -36,24 +36,20 @@ use hawiz_nodes::session::Fleet;
 /// The shortest text that counts as a reason, in characters: longer than `yes`, `no` or `?`.
 const MIN_REASON: usize = 4;
 
-pub(super) fn run(site: &LoadedSite, node: Option<&str>, answer: &AnswerArgs, reason: Option<&str>) -> CommandResult {
+pub(super) fn run(site: &LoadedSite, node: Option<&str>, args: &RunArgs, reason: Option<&str>) -> CommandResult {
     // A node that has left the site may still have a pending clean-up.
     let systems = in_order(&Procedure::Settle, site.on(node).or_else(|_| site.on(None))?);
-    let first = if systems.len() > 1 { deactivate_jointly(site, &systems, node, answer)? } else { Exit::Ok };
+    let first =
+        if systems.len() > 1 && !args.dryrun { deactivate_jointly(site, &systems, node, args)? } else { Exit::Ok };
     if !has_ended_well(first) {
         return Ok(first);
     }
-    Ok(first.most_severe(each_system(&systems, true, |system| settle(system, node, answer, reason))?))
+    Ok(first.most_severe(each_system(&systems, true, |system| settle(system, node, args, reason))?))
 }
 
 /// If several systems have a node to deactivate, their runs have one question.
-fn deactivate_jointly(
-    site: &LoadedSite,
-    systems: &[&System],
-    node: Option<&str>,
-    answer: &AnswerArgs,
-) -> CommandResult {
-    let (mut run, mut args) = (RunPlan::default(), RunArgs { answer: answer.clone(), ..RunArgs::default() });
+fn deactivate_jointly(site: &LoadedSite, systems: &[&System], node: Option<&str>, args: &RunArgs) -> CommandResult {
+    let (mut run, mut args) = (RunPlan::default(), args.clone());
     for system in systems {
         let (situation, files) = (situation::present(system)?, system.files()?);
         let is_selected = |clean_up: &&PendingCleanUp| {
@@ -77,12 +73,12 @@ fn status_plan(system: &System) -> Result<LoadedPlan, Fatal> {
     system.files()?.without_answers().load_plan(Procedure::Status, None, None)
 }
 
-fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Option<&str>) -> CommandResult {
+fn settle(system: &System, node: Option<&str>, args: &RunArgs, reason: Option<&str>) -> CommandResult {
     let (common, loaded) = (&system.common, status_plan(system)?);
     let mut fleet = read_only_fleet(common, &loaded)?;
     let reachable = greet(&loaded.plan, &mut fleet);
     let selected = reachable.iter().filter(|name| node.is_none_or(|node| node == *name));
-    let had_sandbox = remove_sandboxes(common, selected, &mut fleet)?;
+    let had_sandbox = remove_sandboxes(common, selected, &mut fleet, args.dryrun)?;
     if loaded.plan.system().is_none() {
         if had_sandbox {
             return Ok(Exit::Ok);
@@ -118,7 +114,7 @@ fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Opti
             continue;
         }
         let comment = Some(format!("pending clean-up of run {}", clean_up.run));
-        let args = RunArgs { answer: answer.clone(), comment, ..RunArgs::default() };
+        let args = RunArgs { comment, ..args.clone() };
         let is_back = reason.is_none() && reachable.contains(&clean_up.node);
         if let Some(active) =
             situation.active_node().filter(|active| is_back && clean_up::is_missed_by_router(&files, &clean_up, active))
@@ -143,6 +139,10 @@ fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Opti
                 Some(loaded) => {
                     RunPlan::from(SystemPlan { files: files.clone(), loaded, fleet: None }).carry_out(common, &args)?
                 }
+                None if args.dryrun => {
+                    warn(&format!("would ask how this was settled: {}", clean_up.describe()));
+                    Exit::Ok
+                }
                 None => {
                     let reason = ask_how_settled(common, &clean_up)?;
                     let exit = if reason.is_some() { Exit::Ok } else { Exit::Declined };
@@ -156,7 +156,7 @@ fn settle(system: &System, node: Option<&str>, answer: &AnswerArgs, reason: Opti
         };
         worst = worst.most_severe(exit);
     }
-    close_clean_ups(common, &loaded, &to_close)?;
+    close_clean_ups(common, &loaded, &to_close, args.dryrun)?;
     Ok(worst)
 }
 
@@ -167,7 +167,7 @@ fn run_in_turn(system: &System, mut procedures: Vec<Procedure>, node: &str, args
         let loaded = system.files()?.load_plan(procedure.clone(), Some(node.into()), None);
         let is_answered =
             |it: &LoadedPlan| missing_answers(&it.plan, &it.answers, args.answer.yes, &Default::default()).is_empty();
-        if !loaded.is_ok_and(|loaded| is_interactive() || is_answered(&loaded)) {
+        if !loaded.is_ok_and(|loaded| args.dryrun || is_interactive() || is_answered(&loaded)) {
             warn(&format!("{node} is still active, and `{procedure}` has no answers: only `{last}` is run"));
             continue;
         }
@@ -213,11 +213,11 @@ fn undo_of(system: &System, clean_up: &PendingCleanUp, situation: &Situation) ->
 
 /// `--close NODE`: closes the pending clean-ups of a node that has left the site. The record keeps who closed them,
 /// when and why.
-pub(super) fn close(site: &LoadedSite, node: &str, reason: &str) -> CommandResult {
-    each_system(&site.on(None)?, true, |system| close_in(system, node, reason))
+pub(super) fn close(site: &LoadedSite, node: &str, reason: &str, is_dry: bool) -> CommandResult {
+    each_system(&site.on(None)?, true, |system| close_in(system, node, reason, is_dry))
 }
 
-fn close_in(system: &System, node: &str, reason: &str) -> CommandResult {
+fn close_in(system: &System, node: &str, reason: &str, is_dry: bool) -> CommandResult {
     let (common, loaded) = (&system.common, status_plan(system)?);
     if reason.trim().is_empty() {
         return Err(Fatal::new(Exit::Usage, "`--reason` is empty").hint("say why this is closed: --reason TEXT"));
@@ -242,7 +242,7 @@ fn close_in(system: &System, node: &str, reason: &str) -> CommandResult {
     if clean_ups.is_empty() {
         print(&format!("no clean-up is pending on {node}\n"));
     }
-    close_clean_ups(common, &loaded, &clean_ups).map(|()| Exit::Ok)
+    close_clean_ups(common, &loaded, &clean_ups, is_dry).map(|()| Exit::Ok)
 }
 
 fn check_node_exists(plan: &Plan, node: &str) -> Result<(), Fatal> {
@@ -267,10 +267,15 @@ fn remove_sandboxes<'n>(
     common: &GlobalArgs,
     nodes: impl Iterator<Item = &'n String>,
     fleet: &mut Fleet<LoginPrompter>,
+    is_dry: bool,
 ) -> Result<bool, Fatal> {
     let nodes: Vec<&String> =
         nodes.filter(|node| fleet.greet(node).is_ok_and(|greeting| greeting.has_sandbox)).collect();
     for node in &nodes {
+        if is_dry {
+            warn(&format!("would remove the sandbox of a drill from {node}"));
+            continue;
+        }
         confirm_in_wizard(common, &format!("Remove the sandbox of a drill from {node}"))?;
         let stays =
             |why| Fatal::new(Exit::NotReady, format!("the sandbox of a drill on {node} cannot be removed: {why}"));
@@ -302,8 +307,12 @@ fn close_clean_ups(
     common: &GlobalArgs,
     loaded: &LoadedPlan,
     settled: &[(PendingCleanUp, String)],
+    is_dry: bool,
 ) -> Result<(), Fatal> {
-    if settled.is_empty() {
+    if is_dry || settled.is_empty() {
+        settled.iter().for_each(|(clean_up, reason)| {
+            warn(&format!("would record as settled: {}: {reason}", clean_up.describe()))
+        });
         return Ok(());
     }
     let mut fleet = read_only_fleet(common, loaded)?;

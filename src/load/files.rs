@@ -38,6 +38,12 @@ pub(crate) struct LoadedPlan {
 }
 
 impl LoadedPlan {
+    /// The title of a stage of any procedure, if it is translated.
+    pub fn stage_title(&self, id: &str) -> Option<&str> {
+        let (_, texts) = self.translation.as_ref()?.stages.iter().find(|(known, _)| known.value == id)?;
+        Some(texts.stage.as_ref()?.as_str())
+    }
+
     /// The plan in the operator's language.
     pub fn shown(&self) -> Cow<'_, Plan> {
         match &self.translation {
@@ -137,8 +143,7 @@ impl LoadedFiles {
         target: Option<String>,
         roles: Option<FailoverRequest>,
     ) -> Result<Plan, Fatal> {
-        let request = self.request(procedure, target, roles);
-        self.without_problems(|problems| planner::make_plan(&self.playbook, &self.site, &request, self.files, problems))
+        hawiz_control::Plans::plan_with(self, procedure, target, roles, &[])
     }
 
     pub(super) fn request(
@@ -252,7 +257,15 @@ impl hawiz_control::Plans for LoadedFiles {
     fn site(&self) -> &Site {
         &self.site
     }
-    fn plan(&self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal> {
-        self.make_plan(procedure, target, None)
+    fn plan_with(
+        &self,
+        procedure: Procedure,
+        target: Option<String>,
+        roles: Option<FailoverRequest>,
+        off: &[String],
+    ) -> Result<Plan, Fatal> {
+        let mut request = self.request(procedure, target, roles);
+        request.off.extend_from_slice(off);
+        self.without_problems(|problems| planner::make_plan(&self.playbook, &self.site, &request, self.files, problems))
     }
 }

@@ -122,6 +122,14 @@ fn interact(list: impl FnOnce() -> dialoguer::Result<Option<usize>>) -> Result<u
 pub struct Notice(Rc<Cell<bool>>);
 
 impl Notice {
+    /// Does nothing once it is removed.
+    pub fn replace(&self, text: &str) {
+        let terminal = console::Term::stderr();
+        if self.0.get() && display_width(text) < terminal.size().1.into() {
+            let _ = terminal.clear_last_lines(1).and_then(|()| terminal.write_line(text));
+        }
+    }
+
     /// Must be called before anything else is printed.
     pub fn remove(&self) {
         if self.0.take() {

@@ -18,6 +18,7 @@ use crate::ui::questions::application::listed;
 use crate::ui::{OutputFormat, Style};
 use hawiz_control::data::Forecast;
 use hawiz_control::refusals;
+use hawiz_control::resume::Direction;
 use hawiz_core::escape::escape_line;
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Plan;
@@ -50,8 +51,7 @@ impl RunPlan {
                 answer,
                 values: BTreeMap::new(),
                 run: None,
-                resumed: None,
-                undoes: None,
+                continues: None,
                 way_back,
                 fleet,
             };
@@ -98,10 +98,8 @@ pub struct DryRun<'a> {
     pub values: BTreeMap<String, Value>,
     /// The run's id, if it has begun. Its own locks do not refuse it.
     pub run: Option<&'a str>,
-    /// For `resume`: the whole plan of the run, and what it has done.
-    pub resumed: Option<(&'a Plan, &'a RunState)>,
-    /// For `rollback`: the same.
-    pub undoes: Option<(&'a Plan, &'a RunState)>,
+    /// For `resume` and `rollback`: the whole plan of the run, and what it has done.
+    pub continues: Option<(Direction, &'a Plan, &'a RunState)>,
     pub way_back: Option<&'a LoadedPlan>,
     /// Open connections to the nodes, if there are any.
     pub fleet: Option<Fleet<LoginPrompter>>,
@@ -110,7 +108,10 @@ pub struct DryRun<'a> {
 impl DryRun<'_> {
     /// Prints the plan. `offline`: contacts no node.
     pub fn run(self, common: &GlobalArgs, offline: bool, format: Option<cli::PlanFormat>) -> CommandResult {
-        let DryRun { loaded, answer, values, run, resumed, undoes, way_back, fleet } = self;
+        let DryRun { loaded, answer, values, run, continues, way_back, fleet } = self;
+        let [resumed, undoes] = [Direction::Run, Direction::RollBack].map(|wanted| {
+            continues.filter(|(direction, ..)| *direction == wanted).map(|(_, plan, state)| (plan, state))
+        });
         let LoadedPlan { plan, site_folder, .. } = loaded;
         let (attest, overrides) = (&*answer.attest, parse_overrides(&answer.overrides)?);
         let style = Style::stdout(color_mode(common), verbosity(common));
@@ -152,9 +153,7 @@ impl DryRun<'_> {
             inspection.warned.extend(loss.filter(|_| plan.probe().and(plan.source()).is_none()));
             inspection.warned.extend(plan.unused_target_warning());
             inspection.warned.extend(refusals::service_warning(plan, &inspection, nodes));
-            of_nodes.extend(refusals::wrong_attestations(plan, &inspection));
-            of_nodes.extend(refusals::older_source(plan, &inspection, nodes));
-            let (refused, named) = refusals::of_neighbours(plan, &inspection, nodes);
+            let (refused, named) = refusals::of_new_run(plan, &inspection, nodes);
             of_nodes.extend(refused);
             inspection.warned.extend(named);
         }

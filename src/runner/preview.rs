@@ -49,7 +49,10 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
     let is_unwanted = |id: &String| {
         inspection.looks.iter().any(|l| l.step == *id && l.purpose == LookPurpose::When && l.answer == LookAnswer::No)
     };
-    let mut preview = Preview { node: node.into(), obstacles, warnings, ..Preview::default() };
+    let is_late = |instance: &String| plan.steps().any(|step| step.instance == *instance && is_late_check(step));
+    let late_obstacles =
+        inspection.refusing_steps.iter().filter(|(_, step)| is_late(step)).map(|(why, _)| why.clone()).collect();
+    let mut preview = Preview { node: node.into(), obstacles, late_obstacles, warnings, ..Preview::default() };
     let stages = plan.stages.iter().filter(|stage| !inspection.skipped.contains_key(&stage.id));
     for (stage, step) in stages.flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))) {
         let said = inspection.looks.iter().filter(|look| look.step == step.instance && !step.is_change());
@@ -76,6 +79,11 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
         }
     }
     Ok(preview)
+}
+
+fn is_late_check(step: &Step) -> bool {
+    let StepKind::Check(check) = &step.what else { return false };
+    step.early.map_or(check.looks.iter().all(|(_, look)| look.kind.checks_address()), |is_early| !is_early)
 }
 
 fn stops_something(step: &Step) -> bool {

@@ -40,6 +40,8 @@ pub struct Contact {
     /// Shows which nodes do not answer. Shared with the login prompts, which need the terminal.
     screen: Rc<RefCell<Views>>,
     drills: Drills,
+    /// A failover is only checked, so any source and target will do if there are several.
+    takes_any: bool,
 }
 
 impl Contact {
@@ -47,12 +49,30 @@ impl Contact {
     pub fn for_run(common: &GlobalArgs, args: &RunArgs) -> Result<Contact, Fatal> {
         let reading = if args.dryrun { Some(Reading::new(common, None, true)?) } else { None };
         let (screen, drills) = (open_screen(common), if args.dryrun { Drills::Leave } else { Drills::End });
-        Ok(Contact { nodes: !args.offline, ask: is_interactive() && !args.dryrun, reading, screen, drills })
+        Ok(Contact {
+            nodes: !args.offline,
+            ask: is_interactive() && !args.dryrun,
+            reading,
+            screen,
+            drills,
+            takes_any: false,
+        })
     }
 
     /// For a command that only shows a plan. Without `reading`, no node is contacted.
     pub fn read_only(common: &GlobalArgs, reading: Option<Reading>) -> Contact {
-        Contact { nodes: reading.is_some(), ask: false, reading, screen: open_screen(common), drills: Drills::Leave }
+        Contact {
+            nodes: reading.is_some(),
+            ask: false,
+            reading,
+            screen: open_screen(common),
+            drills: Drills::Leave,
+            takes_any: false,
+        }
+    }
+
+    pub fn with_any_roles(self) -> Contact {
+        Contact { takes_any: true, ..self }
     }
 
     pub fn leaving_drills(self) -> Contact {
@@ -109,13 +129,20 @@ pub fn plan_failover(
     attest: &[String],
 ) -> Result<SystemPlan, Fatal> {
     let mut fleet = None;
-    if contact.nodes && files.playbook.is_exclusive() && roles::needs_nodes(&files, &roles) {
-        let plan = files.make_plan(Procedure::Failover, None, None)?;
+    if contact.nodes && roles::needs_nodes(&files, &roles) {
+        let is_exclusive = files.playbook.is_exclusive();
+        let plan = files.make_plan(if is_exclusive { Procedure::Failover } else { Procedure::Status }, None, None)?;
         let nodes = &mut readiness::nodes(fleet.insert(connect(common, &files, &plan, attest, contact)?));
         let inspect = &|plan: &Plan, client: &mut dyn NodeClient| contact.inspect(plan, client);
-        if let Some(reason) = (roles::Search { files: &files, nodes, inspect, attest }).complete(&plan, &mut roles)? {
+        let search = roles::Search { files: &files, nodes, inspect, attest };
+        if !is_exclusive {
+            roles.from = search.source_in_cluster(&plan, &roles, contact.takes_any)?;
+        } else if let Some(reason) = search.complete(&plan, &mut roles)? {
             warn(&reason);
         }
+    }
+    if contact.takes_any {
+        roles::take_any_target(&files, &mut roles);
     }
     files.off = attested_off(common, &files, (&Procedure::Failover, None, Some(&roles)), attest, contact)?;
     Ok(SystemPlan { loaded: files.load_plan(Procedure::Failover, None, Some(roles))?, files, fleet })

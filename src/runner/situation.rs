@@ -1,8 +1,10 @@
 //! Surveys a system: its nodes, and the runs of this control host.
 
-use super::login_prompts::LoginPrompter;
+use super::clock::PlainClock;
+use super::login_prompts::{LoginPrompter, answers_from_environment};
 use super::readiness;
 use crate::load::{self, LoadedFiles};
+use hawiz_control::precheck::{Precheck, Wanted, commands_of_advice};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Situation, reachable_nodes};
 use hawiz_core::node_client::NodeClient;
@@ -23,6 +25,36 @@ pub(crate) struct Overview {
     /// That of `status`.
     pub exit: Exit,
     pub is_proven: bool,
+}
+
+/// What a command adds to a survey.
+pub(crate) struct Inquiry<'a> {
+    /// They may ask the operator.
+    pub logins: &'a dyn Fn() -> LoginPrompter,
+    pub wanted: Wanted<'a>,
+    pub progress: &'a dyn Fn(&Plan),
+}
+
+impl Inquiry<'_> {
+    /// That of `status`.
+    pub const PLAIN: Inquiry<'static> =
+        Inquiry { logins: &answers_from_environment, wanted: &commands_of_advice, progress: &|_| {} };
+
+    /// Asks the checks of the wanted commands. `seen`: the inspection of the survey.
+    pub fn examine(
+        &self,
+        situation: &mut Situation,
+        files: &LoadedFiles,
+        seen: &Inspection,
+        fleet: &mut dyn NodeClient,
+    ) {
+        situation.labels.iter_mut().for_each(|(procedure, label)| *label = files.label(procedure.as_str(), label));
+        let mut files = files.clone();
+        files.is_only_shown = true;
+        let nodes = &mut readiness::nodes(fleet);
+        Precheck { files: &files, nodes, seen, clock: &PlainClock, progress: self.progress }
+            .examine(situation, self.wanted);
+    }
 }
 
 /// The situation of a system now.

@@ -57,9 +57,9 @@ fn the_files_for_every_playbook_and_for_a_service_can_be_used() {
         let site = folder(&cluster, &format!("{i}-{what}"));
         let sets = sets.iter().flat_map(|set| ["--set", set]);
         let args: Vec<&str> = ["--site", &site, "init", what].into_iter().chain(nodes).chain(sets).collect();
-        let said = cluster.hawiz(&args).exits_with(0).prints("failover --dryrun");
+        let said = cluster.hawiz(&args).exits_with(0).prints("check failover");
         if *what == "postgres" {
-            said.prints("setup all");
+            said.prints("failover --dryrun").prints("setup all");
         }
         is_usable(&cluster, &site);
         // Without an announcement, clients would look for an address at its old place for up to a minute.

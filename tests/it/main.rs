@@ -2,6 +2,7 @@
 //!
 //! `cargo test --test it -- failover::` runs one of them.
 
+mod advice;
 mod application; // several systems in one site file
 mod boot_guard; // the ownership record and the boot guard
 mod catalog; // the texts of the catalogue's operations

@@ -296,7 +296,7 @@ fn the_playbooks_use_every_key_of_stages_and_steps() {
         serde_json::from_slice(&out.expect("hawiz starts").stdout).expect("a schema is JSON")
     };
     // No run reads `lag` or `alarm`, only the views read `short`, and only `hawiz validate` reads `accept`.
-    let left_out = ["lag", "alarm", "short", "accept"];
+    let left_out = ["lag", "alarm", "remedy", "short", "accept"];
     let mut texts: String = (0..300).map(|n| shape_of(n * SEEDS_PER_PLAYBOOK).current().playbook()).collect();
     texts += &System::checked(shape_of(0).current()).playbook_text;
     texts += &Shape { replicates: true, ..shape_of(0).current() }.playbook();

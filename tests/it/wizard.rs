@@ -8,7 +8,7 @@ const QUESTION: &str = "[?]:";
 const DOWN: &str = "\u{1b}[B";
 
 /// No stage has a gate. A node is active while it has its file.
-const OPEN: &str = r#"
+pub const OPEN: &str = r#"
 format = 1
 title = "Open"
 [inputs]
@@ -57,7 +57,7 @@ undo.sh = 'rm "$w/$node.word"'
 
 /// Types each key when its text has appeared after the key before it.
 #[track_caller]
-fn types(cluster: &TestCluster, args: &[&str], keys: &[(&str, &str)]) -> CommandOutput {
+pub fn types(cluster: &TestCluster, args: &[&str], keys: &[(&str, &str)]) -> CommandOutput {
     let (mut typed, mut seen) = (0, 0);
     let ended = pty::type_answers(cluster, args, Duration::from_secs(120), |screen| {
         let (text, key) = keys.get(typed).filter(|(text, _)| screen[seen..].contains(text))?;
@@ -107,7 +107,7 @@ fn another_procedure_gets_its_node_and_its_values_and_keeps_all_notes() {
     let (last, second) = ("\u{1b}[A\r", format!("{DOWN}\r"));
     let keys = [
         ("Other procedures", last),
-        ("write: Write the word on a node", last),
+        ("Run write", last),
         ("On which node?", &second),
         ("A word for the file", "two words\r"),
         (QUESTION, "y\r"),

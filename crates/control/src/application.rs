@@ -3,7 +3,7 @@
 //! Systems with the same nodes have one target. If one of them has no route, the others reach it only on their own node, so
 //! they must be on that node.
 
-use crate::advice::Advice;
+use crate::advice::{Advice, advice};
 use crate::situation::{HeldLock, WaysOn};
 use crate::state::SystemState;
 use crate::{Nodes, Situation, reachable_nodes};
@@ -143,10 +143,7 @@ fn describe(all: &[Placement], group: &[usize]) -> String {
 pub fn apart(all: &[Placement]) -> Option<Apart> {
     let is_clear = |group: &Vec<usize>| are_colocated(all, group) && group.iter().all(|at| all[*at].holders.len() < 2);
     let group = groups(all).into_iter().filter(is_clear).find(|group| places(all, group).len() > 1)?;
-    let move_to = |node: &&String| Advice {
-        purpose: format!("Bring all to {node}"),
-        command: Command::failover(None, Some(node), false),
-    };
+    let move_to = |node: &&String| advice(format!("Bring all to {node}"), Command::failover(None, Some(node), false));
     let is_known = group.iter().all(|at| all[*at].unknown.is_empty());
     let advice = places(all, &group).iter().filter(|_| is_known).map(move_to).collect();
     Some(Apart { text: describe(all, &group), advice })
@@ -173,6 +170,7 @@ pub fn join(situations: &mut [Situation], all: &[Placement]) -> usize {
     let first = situations.iter().enumerate().max_by_key(urgency).map_or(0, |(at, _)| at);
     situations[first].apart = apart(all);
     share_locks(situations, first);
+    share_refusals(situations, first);
     first
 }
 
@@ -187,15 +185,22 @@ pub fn overall_state(situations: &[Situation]) -> (SystemState, Exit) {
 
 /// `first`: the result of [`join`]. While that system is down or has a run, the commands for the others would fail, or are the same.
 pub fn overall_advice(situations: &[Situation], first: usize) -> Vec<Advice> {
-    let mut all = situations[first].advice();
+    let mut all = situations[first].candidates();
     if situations[first].state().0 < SystemState::Unknown && situations[first].work.run.is_none() {
-        for advice in situations.iter().flat_map(Situation::advice) {
+        for advice in situations.iter().flat_map(Situation::candidates) {
             if all.iter().all(|known| known.command.to_string() != advice.command.to_string()) {
                 all.push(advice);
             }
         }
     }
     all
+}
+
+/// A failover moves all systems of its source, so each of them can refuse it.
+fn share_refusals(situations: &mut [Situation], first: usize) {
+    let mut all = Vec::from_iter(situations.iter().rev().flat_map(|it| it.verdicts.clone()));
+    all.retain(|(command, verdict)| matches!(command, Command::Failover { .. }) && verdict.refusal.is_some());
+    situations[first].verdicts.extend(all);
 }
 
 /// A takeover of a run and a failover of all systems meet the locks of each system. So these come first in the advice.

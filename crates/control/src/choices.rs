@@ -1,10 +1,13 @@
 //! What the wizard offers in a situation: the advice, each command with its cost, and what only a person can do.
 //!
 //! Invariant: the first choice is the recommended one, and the last one leaves.
-//! Invariant: a command that has failed is not recommended again until the operator has checked again, or a repair has succeeded.
+//! Invariant: a command that has failed is not recommended again until the operator has checked again, a repair has succeeded, or
+//! the conditions of its failure have changed.
 
 use crate::Situation;
-use crate::advice::Advice;
+use crate::advice::{Advice, Rank, advice};
+use crate::precheck::Refusal;
+use crate::situation::Role;
 use crate::state::SystemState;
 use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::SuggestedCommand as Command;
@@ -12,6 +15,8 @@ use hawiz_core::suggestion::SuggestedCommand as Command;
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
     Run(Command),
+    /// Its checks have refused it.
+    Blocked(Command, Refusal),
     CheckAgain,
     /// Lists the procedures of the playbook.
     More,
@@ -36,8 +41,20 @@ pub struct Circumstances {
     /// Since the operator has last chosen to check again.
     pub failed: Vec<Command>,
     pub succeeded: Vec<Command>,
-    pub had_active_node: bool,
+    /// Those of the last situation.
+    conditions: Conditions,
 }
+
+/// What a failure may have been caused by.
+#[derive(Clone, Debug, Default)]
+struct Conditions {
+    active: Option<String>,
+    /// Silent nodes, and nodes with an obstacle.
+    faulty: Vec<String>,
+}
+
+/// More blocked choices would push the state off the screen.
+const MAX_BLOCKED: usize = 2;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Offer {
@@ -63,13 +80,21 @@ fn is_among(command: &Command, all: &[Command]) -> bool {
 }
 
 impl Circumstances {
-    /// A run that has failed on a node that was down may go on when the boot guard has started the service there.
+    /// Forgets the failures whose cause may be gone.
     pub fn take_note_of(&mut self, situation: &Situation) {
-        let has_active_node = situation.active_node().is_some();
-        if has_active_node && !self.had_active_node {
-            self.failed.retain(|command| !matches!(command, Command::Resume(_)));
+        let hindered = situation.nodes.iter().filter(|node| node.has_obstacle).map(|node| node.name.as_str());
+        let faulty = Vec::from_iter(situation.silent().into_iter().chain(hindered).map(String::from));
+        let now = Conditions { active: situation.active_node().map(String::from), faulty };
+        if self.conditions.faulty.iter().any(|node| !now.faulty.contains(node)) {
+            (self.failed, self.succeeded) = Default::default();
         }
-        self.had_active_node = has_active_node;
+        if now.active.is_some() && now.active != self.conditions.active {
+            let needs_active_node =
+                |it: &Command| matches!(it, Command::Resume(_) | Command::Run { .. } | Command::Settle);
+            self.failed.retain(|command| !needs_active_node(command));
+            self.succeeded.retain(|command| !needs_active_node(command));
+        }
+        self.conditions = now;
     }
 }
 
@@ -77,7 +102,7 @@ impl Situation {
     /// Whether the wizard has nothing to recommend.
     pub fn is_healthy(&self) -> bool {
         let is_due = self.work.is_unfinished() || self.needs_setup() || self.unrecorded_active_node().is_some();
-        self.state().0 == SystemState::Ok && !is_due
+        self.state().0 == SystemState::Ok && !is_due && self.cluster.iter().all(|node| node.remedy.is_none())
     }
 
     fn needs_setup(&self) -> bool {
@@ -104,7 +129,7 @@ impl Situation {
     fn moved_to(&self) -> Option<&str> {
         let run = self.work.run.as_ref()?;
         let target = run.moves_to.as_deref()?;
-        let is_standby = self.with_role(|role| *role == crate::situation::Role::Standby).contains(&target);
+        let is_standby = self.with_role(|role| *role == Role::Standby).contains(&target);
         // The boot guard of the source starts it only if the target has not taken over.
         let is_elsewhere = self.holders().iter().any(|holder| *holder != target);
         (self.active_node() == Some(target) || run.has_begun_promotion && !is_standby && !is_elsewhere)
@@ -113,7 +138,13 @@ impl Situation {
 
     pub fn offer(&self, known: &Circumstances) -> Offer {
         let has_failed = |advice: &Advice| is_among(&advice.command, &known.failed);
-        let mut advice = self.possible_advice();
+        let mut advice = self.possible_advice(known);
+        let can_move =
+            known.has_failover && !self.work.is_unfinished() && !self.needs_setup() && !self.has_no_standby();
+        let is_served = self.state().0 < SystemState::Unknown && self.strays().is_empty();
+        let planned = self.planned_failover().filter(|_| can_move && is_served);
+        let mut blocked = Vec::from_iter(advice.extract_if(.., |advice| advice.refusal().is_some()));
+        blocked.dedup_by(|one, other| one.rank == other.rank);
         // Which node is to keep the data does not depend on which one can be stopped.
         advice.sort_by_key(|advice| has_failed(advice) && !matches!(advice.command, Command::Deactivate { .. }));
         let moved_to = self.moved_to();
@@ -121,7 +152,7 @@ impl Situation {
         advice.sort_by_key(ends_service);
         let first = advice.first().filter(|first| !ends_service(first));
         let first = first.filter(|first| !has_failed(first) && !is_among(&first.command, &known.succeeded));
-        let first = first.filter(|first| !matches!(first.command, Command::Status | Command::Nodes));
+        let first = first.filter(|first| first.rank == Rank::Recommended && first.command != Command::Nodes);
         let is_stuck = first.is_none() && !self.is_healthy();
         let for_person = match first.map(|first| &first.command) {
             Some(Command::Deactivate { .. }) if self.holders().len() > 1 => {
@@ -135,17 +166,18 @@ impl Situation {
         };
         let mut choices = Vec::from_iter(is_stuck.then(check_again));
         for advice in advice.iter().filter(|advice| advice.command != Command::Status) {
-            let mut choice = self.choice(&advice.purpose, advice.command.clone());
+            let mut choice = self.choice_of(advice);
             choice.label += if has_failed(advice) { " (has failed)" } else { "" };
             choices.push(choice);
         }
-        choices.extend(self.ways_to_older_data(known));
-        let has_service_to_move = self.is_healthy() || self.state().0 == SystemState::CheckFailed;
-        if known.has_drill && self.is_healthy() {
-            choices.push(self.choice("Prove the failover", drill()));
-        }
-        if known.has_failover && has_service_to_move && self.can_take_over() != Some(false) {
-            choices.push(self.choice("Move the service", Command::failover(self.active_node(), None, false)));
+        choices.extend(blocked.iter().take(MAX_BLOCKED).map(|advice| self.choice_of(advice)));
+        // A drill begins with the checks of a failover.
+        let has_drill =
+            known.has_drill && self.is_healthy() && planned.as_ref().is_none_or(|way| way.refusal().is_none());
+        choices.extend(has_drill.then(|| self.choice("Prove the failover", drill())));
+        choices.extend(planned.into_iter().flat_map(|way| self.with_remedies(way)).map(|way| self.choice_of(&way)));
+        if can_move && is_served && !self.is_exclusive() && !self.has_roles {
+            choices.push(self.choice("Move the service", Command::failover(None, None, false)));
         }
         if self.may_lack_access() && !choices.iter().any(|choice| choice.action == Action::Run(set_up_all())) {
             choices.push(self.choice("If a password, a key or a rule has changed", set_up_all()));
@@ -153,42 +185,35 @@ impl Situation {
         choices.extend((!is_stuck && !self.is_healthy()).then(check_again));
         choices.push(Choice { label: "Other procedures".into(), cost: String::new(), action: Action::More });
         let leave = Choice { label: "Leave".into(), cost: String::new(), action: Action::Leave };
-        let is_drill_due =
-            known.has_drill && !known.is_proven && !self.has_findings && !is_among(&drill(), &known.failed);
+        let is_drill_due = has_drill && !known.is_proven && !self.has_findings && !is_among(&drill(), &known.failed);
         choices.insert(if self.is_healthy() && !is_drill_due { 0 } else { choices.len() }, leave);
         Offer { for_person, choices }
     }
 
-    /// If the node with the newest data does not start and no failover is possible, only a person can give those data up.
-    fn ways_to_older_data(&self, known: &Circumstances) -> Vec<Choice> {
-        let is_last_way = self.state().0 == SystemState::NoActiveNode
-            && self.advice().iter().all(|advice| matches!(advice.command, Command::Activate { .. } | Command::Settle));
-        let last = self.last_active().filter(|last| is_last_way && is_among(&Command::activate(last), &known.failed));
-        let Some(last) = last else { return Vec::new() };
-        let activate = |node: &str| Choice {
-            label: format!("If {last} cannot be repaired: activate {node}"),
-            cost: format!("What only {last} has is lost. The checks may refuse that."),
-            action: Action::Run(Command::activate(node)),
-        };
-        self.inactive().into_iter().filter(|node| *node != last).map(activate).collect()
+    /// The commands that the wizard would offer, for [`crate::precheck`].
+    pub fn commands_of_offer(&self, known: &Circumstances) -> Vec<Command> {
+        let mut known = known.clone();
+        known.take_note_of(self);
+        let command = |choice: Choice| if let Action::Run(command) = choice.action { Some(command) } else { None };
+        self.offer(&known).choices.into_iter().filter_map(command).collect()
     }
 
     /// The advice, without what must wait for a node.
-    fn possible_advice(&self) -> Vec<Advice> {
+    fn possible_advice(&self, known: &Circumstances) -> Vec<Advice> {
         let is_silent = |name: &String| self.nodes.iter().any(|node| node.name == *name && node.is_silent);
-        let mut all = self.advice();
+        let mut all = self.candidates();
+        // A `rejoin` may fail for a reason that its checks do not see.
+        for node in self.with_role(|role| matches!(role, Role::NoStandby { .. })) {
+            let is_owed = self.work.clean_ups.iter().any(|clean_up| clean_up.node == node);
+            let rejoin = if is_owed { Command::Settle } else { self.command(Procedure::Rejoin, node) };
+            let is_due = all.iter().any(|advice| advice.command == rejoin && advice.rank == Rank::Recommended);
+            all.extend(self.new_copy(node).filter(|_| is_due && known.failed.contains(&rejoin)));
+        }
         all.retain(|it| {
             it.command != Command::Settle || !self.work.clean_ups.iter().all(|clean_up| is_silent(&clean_up.node))
         });
         // A command that can restore the redundancy is better than one that explains.
         all.sort_by_key(|advice| advice.command == Command::Nodes);
-        // An activation removes no alarm.
-        if !self.alarms.is_empty()
-            && matches!(self.state().0, SystemState::NoService | SystemState::Unknown)
-            && self.nodes.iter().all(|node| !node.is_silent)
-        {
-            all.insert(0, Advice { purpose: "Correct the cause".into(), command: Command::Status });
-        }
         // A first set-up that cannot go on is repeated. Its undos may need a server that the boot guard keeps down.
         let is_first = self.record.as_ref().is_none_or(|record| record.since.is_empty()) && self.is_replicated;
         if is_first
@@ -196,24 +221,37 @@ impl Situation {
             && self.work.locks.is_empty()
             && let Some(at) = all.iter().position(|advice| matches!(advice.command, Command::Rollback { .. }))
         {
-            all.insert(at, Advice { purpose: "Begin again".into(), command: set_up_all() });
+            all.insert(at, advice("Begin again", set_up_all()));
         }
         if self.needs_setup() {
             all.retain(|advice| !matches!(advice.command, Command::Setup { .. }));
-            all.insert(0, Advice { purpose: "Prepare the failover".into(), command: set_up_all() });
+            all.insert(0, advice("Prepare the failover", set_up_all()));
         }
         all
     }
 
     fn repair(&self, advice: Option<&Advice>) -> String {
-        let silent = Vec::from_iter(self.nodes.iter().filter(|node| node.is_silent).map(|node| node.name.as_str()));
+        let silent = self.silent();
         match advice {
             _ if !self.alarms.is_empty() => format!("correct this: {}", self.alarms.join("; ")),
-            Some(Advice { command: Command::Status, purpose }) => purpose[..1].to_lowercase() + &purpose[1..],
+            Some(Advice { command: Command::Status, purpose, .. }) => purpose[..1].to_lowercase() + &purpose[1..],
             Some(Advice { command: Command::Nodes, .. }) | None if !silent.is_empty() => {
                 format!("bring {} back (power, network, SSH)", silent.join(" and "))
             }
             _ => "correct the cause that is shown above".into(),
+        }
+    }
+
+    pub fn choice_of(&self, advice: &Advice) -> Choice {
+        let choice = self.choice(&advice.purpose, advice.command.clone());
+        match (&advice.rank, self.verdicts.get(&advice.command).and_then(|verdict| verdict.loss.as_ref())) {
+            (Rank::Blocked(refusal), _) => Choice {
+                label: choice.label + " (blocked)",
+                cost: refusal.why.clone(),
+                action: Action::Blocked(advice.command.clone(), refusal.clone()),
+            },
+            (Rank::Possible, Some(loss)) => Choice { cost: format!("Loss: {}.", loss.text), ..choice },
+            _ => choice,
         }
     }
 
@@ -244,11 +282,15 @@ mod tests {
 
     #[test]
     fn the_recommended_choice_comes_first_and_a_repair_is_named() {
-        let known = Circumstances { has_failover: true, has_drill: true, ..Circumstances::default() };
+        let known = Circumstances { has_failover: true, has_drill: true, ..Default::default() };
         for (text, choices, for_person) in [
             ("AS", "drill; failover --from a; Leave", ""),
             ("AS new setup", "setup all; CheckAgain; Leave", ""),
-            ("PN begun setup", "setup all; activate --on a; run rejoin --on b; CheckAgain; Leave", ""),
+            (
+                "PN begun setup",
+                "setup all; activate --on a; failover --from a; run rejoin --on b; CheckAgain; Leave",
+                "",
+            ),
             ("A? new setup", "CheckAgain; nodes; Leave", "bring b back"),
             ("A? debt", "CheckAgain; nodes; Leave", "bring b back"),
             ("AN debt", "settle; CheckAgain; Leave", ""),
@@ -310,9 +352,13 @@ mod tests {
         assert_eq!(first("AA run of-setup", &[], &[]), "deactivate --on b");
         assert_eq!(first("AN clone", &rejoin, &[]), "run clone --on b");
         assert_eq!(first("AN clone", &[], &rejoin), "CheckAgain");
+        // The rejoin has failed because the primary died.
+        known.failed = rejoin.to_vec();
+        ["?N", "AN"].iter().for_each(|text| known.take_note_of(&situation(text)));
+        assert_eq!(first("AN clone", &known.failed, &[]), "run rejoin --on b");
         assert_eq!(first("AN", &rejoin, &[]), "CheckAgain");
         let known = Circumstances { failed: vec![Command::activate("a")], ..Default::default() };
-        assert_eq!(words(&situation("NN").offer(&known)), "CheckAgain; activate --on a; activate --on b; Leave");
+        assert_eq!(words(&situation("NN").offer(&known)), "CheckAgain; activate --on b; activate --on a; Leave");
         assert_eq!(first("AA", &[Command::deactivate("b", None)], &[]), "CheckAgain");
     }
 }

@@ -15,6 +15,9 @@ impl Situation {
     pub(crate) fn effect_and_cost(&self, command: &Command) -> (Option<String>, String) {
         let says = |does: String, cost: String| (Some(does), cost);
         match command {
+            Command::Activate { node, .. } if !self.is_exclusive() => {
+                says("activate".into(), format!("The plan shows what changes on {node}."))
+            }
             Command::Activate { node, attest } => {
                 says(format!("activate {node}"), self.cost_of_activation(node, attest))
             }
@@ -22,12 +25,18 @@ impl Situation {
             Command::Failover { to: Some(_), .. } if self.apart.is_some() => {
                 (None, "A planned failover of the systems that are not there.".into())
             }
-            Command::Failover { from, unplanned, .. } => {
+            Command::Failover { from, to, unplanned, .. } => {
                 let mut others = self.inactive();
                 others.retain(|node| Some(*node) != from.as_deref());
+                others = to.as_deref().map_or(others, |to| vec![to]);
+                let source = from
+                    .as_ref()
+                    .filter(|_| !self.is_exclusive() && !unplanned)
+                    .map(|from| format!(" from {from}"))
+                    .unwrap_or_default();
                 let to = if let [only] = others[..] { format!(" to {only}") } else { String::new() };
                 let from = from.as_deref().unwrap_or("the active node");
-                says(format!("fail over{to}"), self.cost_of_failover(from, *unplanned))
+                says(format!("fail over{source}{to}"), self.cost_of_failover(from, *unplanned))
             }
             Command::Resume(_) | Command::TakeOver { rolls_back: false, .. } => {
                 says("resume it".into(), "Makes the changes that are left; these may include an outage.".into())
@@ -108,9 +117,11 @@ impl Situation {
     }
 
     fn cost_of_failover(&self, from: &str, is_unplanned: bool) -> String {
-        let has_own_data = self.is_replicated || !self.is_exclusive();
         match (is_unplanned, self.active_node()) {
-            (true, _) if has_own_data => format!("{from} must be off. What only it has is lost. Cannot be undone."),
+            _ if !self.is_exclusive() => format!("Goes on without {from}. The plan shows what that needs."),
+            (true, _) if self.is_replicated => {
+                format!("{from} must be off. What only it has is lost. Cannot be undone.")
+            }
             (true, _) => format!("{from} must be off. What it has not saved is lost. Cannot be undone."),
             (false, None) if self.is_replicated => format!("What only {from} has may be lost; the plan tells."),
             _ if self.serves() == Some(Reach::No) => {

@@ -1,7 +1,7 @@
 //! What the proof about the data would say now, for a dry run and for `check`.
 
 use crate::{Nodes, reachable_nodes};
-use hawiz_core::data::{Moment, Promotion};
+use hawiz_core::data::{DataComparison, Moment, Promotion};
 use hawiz_core::plan::{DATA, Plan};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::run_state::RunState;
@@ -22,14 +22,18 @@ pub struct Forecast<'a> {
 impl Forecast<'_> {
     /// Adds the refusals to the inspection. Returns the losses that a run would state.
     pub fn add_to(&self, inspection: &mut Inspection, nodes: &mut Nodes) -> Vec<String> {
+        self.sort_out(self.compare(inspection, nodes), inspection)
+    }
+
+    pub(crate) fn compare(&self, inspection: &Inspection, nodes: &mut Nodes) -> DataComparison {
         let Forecast { plan, state, .. } = *self;
         let is_due = plan.data.is_some() && !plan.promotions().iter().all(|step| state.has_succeeded(step));
-        let Some(target) = plan.target.as_deref().filter(|_| is_due) else { return Vec::new() };
+        let Some(target) = plan.target.as_deref().filter(|_| is_due) else { return DataComparison::default() };
         let is_active = |(_, status): &&(String, PeerStatus)| matches!(status, PeerStatus::Active(_));
         let active = Vec::from_iter(inspection.proof.iter().filter(is_active).map(|(node, _)| node));
         // The run would end before it came to the data.
         if !inspection.refused.is_empty() || active.iter().any(|node| !plan.is_source(node)) {
-            return Vec::new();
+            return DataComparison::default();
         }
         let mut reachable = reachable_nodes(plan, inspection);
         reachable.retain(|node| plan.lost_node() != Some(node) && plan.all.contains(node));
@@ -47,21 +51,18 @@ impl Forecast<'_> {
         self.examine(&promotion, inspection, nodes)
     }
 
-    /// The same for the rollback of the run.
+    /// Like [`Self::add_to`], for the rollback of the run.
     pub fn add_to_rollback(&self, inspection: &mut Inspection, nodes: &mut Nodes) -> Vec<String> {
         let Forecast { plan, state, .. } = *self;
         let Some(target) = &undo_activates(plan, state) else { return Vec::new() };
-        let (moment, record, earlier) = (Moment::BeforeRollback, &SystemRecord::default(), &state.data[..]);
-        let was_begun = state.has_tried_promotion(plan);
-        self.examine(
-            &Promotion { plan, target, moment, record, earlier, is_source_active: false, was_begun },
-            inspection,
-            nodes,
-        )
+        self.sort_out(self.examine(&Promotion::of_rollback(plan, state, target), inspection, nodes), inspection)
     }
 
-    fn examine(&self, promotion: &Promotion, inspection: &mut Inspection, nodes: &mut Nodes) -> Vec<String> {
-        let comparison = examine_data(promotion, inspection, (nodes.client, nodes.masker.clone()), self.clock);
+    fn examine(&self, promotion: &Promotion, inspection: &Inspection, nodes: &mut Nodes) -> DataComparison {
+        examine_data(promotion, inspection, (nodes.client, nodes.masker.clone()), self.clock)
+    }
+
+    fn sort_out(&self, comparison: DataComparison, inspection: &mut Inspection) -> Vec<String> {
         let is_overridden = self.overrides.iter().any(|(id, _)| comparison.is_overridden_by(id));
         let mut stated = Vec::new();
         for finding in comparison.findings {

@@ -6,7 +6,7 @@ use hawiz_core::records::event::LookTaken;
 use hawiz_core::time_span::time_span;
 use std::time::Duration;
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Lag {
     pub text: String,
     /// Why that is too far.
@@ -15,6 +15,7 @@ pub struct Lag {
     pub doubt: Option<String>,
     /// The problem is the time, not a check that is false.
     pub exceeds_rpo: bool,
+    pub is_zero: bool,
 }
 
 impl Lag {
@@ -32,7 +33,13 @@ impl Lag {
         let exceeds_rpo = rpo.zip(known).is_some_and(|(rpo, lag)| lag > rpo);
         let failed = looks.iter().find(|look| look.answer == LookAnswer::CouldNotLook);
         let doubt = failed.map(|look| format!("cannot tell how far {node} is behind: {}", look.evidence));
-        Some(Lag { text, doubt, problem: if exceeds_rpo { beyond_rpo } else { problem.or(beyond_rpo) }, exceeds_rpo })
+        Some(Lag {
+            text,
+            doubt,
+            problem: if exceeds_rpo { beyond_rpo } else { problem.or(beyond_rpo) },
+            exceeds_rpo,
+            is_zero: known == Some(Duration::ZERO),
+        })
     }
 }
 

@@ -8,7 +8,8 @@
 //! | [`survey`] | asks the nodes and the service, and returns a [`Situation`]; start here |
 //! | [`situation`] | its three answers: service, redundancy, unfinished work |
 //! | [`state`], [`statements`] | the same in one word for monitoring, and in sentences |
-//! | [`advice`] | the commands that help |
+//! | [`cluster`] | the roles, if several nodes may be active |
+//! | [`advice`], [`precheck`] | the commands that help; what their own checks say |
 //! | [`choices`], `cost` | what the wizard offers, and what each choice costs |
 //! | [`diagnosis`] | why the service has died; who has which writes |
 //! | [`roles`], [`refusals`] | source and target of a failover; what would refuse a plan |
@@ -23,10 +24,12 @@ pub mod advice;
 pub mod application;
 pub mod choices;
 pub mod clean_up;
+pub mod cluster;
 mod cost;
 pub mod data;
 pub mod diagnosis;
 pub mod lag;
+pub mod precheck;
 pub mod refusals;
 pub mod removal;
 pub mod resume;
@@ -46,6 +49,7 @@ use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::Fatal;
 use hawiz_core::records::system_record::SystemRecord;
 use hawiz_engine::inspect::{InspectOptions, Inspection, inspect_with};
+use hawiz_playbook::planner::FailoverRequest;
 use hawiz_playbook::playbook::Playbook;
 use hawiz_playbook::site::Site;
 
@@ -53,7 +57,17 @@ use hawiz_playbook::site::Site;
 pub trait Plans {
     fn playbook(&self) -> &Playbook;
     fn site(&self) -> &Site;
-    fn plan(&self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal>;
+    /// `off`: the nodes that the plan leaves out.
+    fn plan_with(
+        &self,
+        procedure: Procedure,
+        target: Option<String>,
+        roles: Option<FailoverRequest>,
+        off: &[String],
+    ) -> Result<Plan, Fatal>;
+    fn plan(&self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal> {
+        self.plan_with(procedure, target, None, &[])
+    }
 }
 
 /// The nodes of a system, for questions that change nothing.

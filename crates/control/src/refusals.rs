@@ -48,6 +48,14 @@ pub fn node_refusals(plan: &Plan, inspection: &Inspection, nodes: &mut Nodes) ->
     refusals
 }
 
+/// What refuses only a run that has not begun, and what it would merely name.
+pub fn of_new_run(plan: &Plan, inspection: &Inspection, nodes: &mut Nodes) -> (Vec<String>, Vec<String>) {
+    let mut refused = wrong_attestations(plan, inspection);
+    refused.extend(older_source(plan, inspection, nodes));
+    let (conflicts, named) = of_neighbours(plan, inspection, nodes);
+    ([refused, conflicts].concat(), named)
+}
+
 /// Why a new failover would not take the data of its source.
 pub fn older_source(plan: &Plan, inspection: &Inspection, nodes: &mut Nodes) -> Option<String> {
     plan.failover.as_ref()?;
@@ -83,7 +91,7 @@ pub fn of_neighbours(plan: &Plan, inspection: &Inspection, nodes: &mut Nodes) ->
 }
 
 /// Why a new run would not accept its attestations.
-pub fn wrong_attestations(plan: &Plan, inspection: &Inspection) -> Vec<String> {
+fn wrong_attestations(plan: &Plan, inspection: &Inspection) -> Vec<String> {
     let alive = reachable_nodes(plan, inspection).into_iter().filter(|node| plan.off.contains(node));
     alive.map(|node| format!("{node} was attested as off, but it answers: start again without `--attest`")).collect()
 }

@@ -9,15 +9,29 @@ use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::active_node::{self, FailoverRefusal};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::redundancy::{self, MemberState};
-use hawiz_core::suggestion::Hint;
+use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_engine::inspect::Inspection;
-use hawiz_playbook::planner::{FailoverRequest, known_source, known_target};
+use hawiz_playbook::planner::{FailoverRequest, candidate_nodes, known_source, known_target};
 
 fn refused(refusal: FailoverRefusal) -> Fatal {
     Fatal::new(Exit::NotReady, refusal.why).hint(refusal.hint)
 }
 
-fn can_choose_target(files: &dyn Plans, roles: &FailoverRequest) -> bool {
+/// Whether the plan of a failover lacks only `--to`.
+pub(crate) fn needs_target(files: &dyn Plans, roles: &FailoverRequest) -> bool {
+    known_target(files.playbook(), files.site(), roles).is_none()
+        && files.plan_with(Procedure::Failover, None, Some(roles.clone()), &[]).is_err()
+}
+
+/// For `check`, which changes nothing: takes the first other node if nothing else chooses the target.
+pub fn take_any_target(files: &dyn Plans, roles: &mut FailoverRequest) {
+    if roles.from.is_some() && needs_target(files, roles) {
+        roles.to =
+            candidate_nodes(files.playbook(), files.site()).into_iter().find(|node| roles.from.as_ref() != Some(node));
+    }
+}
+
+pub(crate) fn can_choose_target(files: &dyn Plans, roles: &FailoverRequest) -> bool {
     let mut checks = files.playbook().standby().into_iter().flatten().flat_map(|stage| &stage.steps);
     known_target(files.playbook(), files.site(), roles).is_none()
         && checks.any(|check| check.prefer.is_some() || check.probe)
@@ -25,7 +39,8 @@ fn can_choose_target(files: &dyn Plans, roles: &FailoverRequest) -> bool {
 
 /// Whether the nodes can tell a role that the files and the request leave open.
 pub fn needs_nodes(files: &dyn Plans, roles: &FailoverRequest) -> bool {
-    known_source(files.playbook(), files.site(), roles).is_none() || can_choose_target(files, roles)
+    let can_tell = files.playbook().is_exclusive() || files.playbook().roles().is_some();
+    can_tell && (known_source(files.playbook(), files.site(), roles).is_none() || can_choose_target(files, roles))
 }
 
 pub struct Search<'a, 'n> {
@@ -73,6 +88,33 @@ impl Search<'_, '_> {
         }
         roles.to = Some(node);
         Ok(Some(text))
+    }
+
+    /// The source if several nodes may be active: the lost node, or the one that serves. `None` if there are several, unless it
+    /// `takes_any`. `plan`: that of `status`.
+    pub fn source_in_cluster(
+        self,
+        plan: &Plan,
+        roles: &FailoverRequest,
+        takes_any: bool,
+    ) -> Result<Option<String>, Fatal> {
+        let mut seen = Inspection::default();
+        let greetings = self.nodes.client.greet_all(&plan.all);
+        seen.unreachable =
+            greetings.into_iter().filter_map(Result::err).map(|silent| (silent.node.clone(), silent.why())).collect();
+        let is_lost = roles.unplanned && !(takes_any && seen.unreachable.is_empty());
+        let mut all = crate::cluster::read(plan, &seen, self.files, self.nodes);
+        all.retain(|node| roles.to.as_ref() != Some(&node.name) && if is_lost { node.is_silent } else { node.serves });
+        if all.is_empty() {
+            let why = if is_lost {
+                "all nodes answer, so none is known to be lost"
+            } else {
+                "no node is seen to serve clients"
+            };
+            return Err(Fatal::new(Exit::NotReady, why)
+                .hint(Hint::command("name the source with --from NODE, or see the roles", SuggestedCommand::Status)));
+        }
+        Ok((all.len() == 1 || takes_any).then(|| all.remove(0).name))
     }
 
     /// An attested node that does not answer counts as inactive.

@@ -14,6 +14,8 @@ use hawiz_playbook::playbook::Playbook;
 pub struct Preview {
     pub node: String,
     pub obstacles: Vec<String>,
+    /// Those of them that come from a check with `early = false`.
+    pub late_obstacles: Vec<String>,
     pub changes: Vec<String>,
     pub warnings: Vec<String>,
     /// A check has shown that the node itself needs one of the changes.
@@ -58,7 +60,7 @@ impl Proposal {
                 Fatal::new(Exit::NotReady, "a run has begun to move the service, and is not finished").hint(hint)
             );
         }
-        let holder = situation.only_holder();
+        let holder = situation.node_in_service();
         nodes.sort_by_key(|node| Some(node.as_str()) != holder);
         // A site that was built by hand needs no `setup` that would stop it.
         if holder.is_some() && playbook.has_shipped(Procedure::Adopt) {
@@ -67,7 +69,12 @@ impl Proposal {
                 return Ok(Proposal { situation, nodes, procedure: Procedure::Adopt, previews });
             }
         }
-        Ok(Proposal { situation, procedure: Procedure::Setup, previews: preview(Procedure::Setup, &nodes)?, nodes })
+        let mut previews = preview(Procedure::Setup, &nodes)?;
+        // The set-up of an earlier node may make such a check true, for example by giving up the address.
+        for later in previews.iter_mut().skip_while(|preview| preview.changes.is_empty()).skip(1) {
+            later.obstacles.retain(|obstacle| !later.late_obstacles.contains(obstacle));
+        }
+        Ok(Proposal { situation, procedure: Procedure::Setup, previews, nodes })
     }
 
     pub fn is_blocked(&self) -> bool {
@@ -77,7 +84,7 @@ impl Proposal {
     /// The node that is to be active: its own, else that of another system. `chosen`: those of the systems before it.
     /// `None` if only the operator knows which node has the data.
     pub fn active_node<'a>(&'a self, chosen: &'a [String], all: &'a [Proposal]) -> Option<&'a str> {
-        let known = |proposal: &'a Proposal| proposal.situation.only_holder().or(proposal.situation.last_active());
+        let known = |proposal: &'a Proposal| proposal.situation.node_in_service().or(proposal.situation.last_active());
         let mut of_others = chosen.iter().map(String::as_str).chain(all.iter().filter_map(known));
         known(self).or_else(|| of_others.find(|node| self.nodes.iter().any(|own| own == node)))
     }
@@ -161,6 +168,14 @@ impl Situation {
         if let [only] = self.holders()[..] { Some(only) } else { None }
     }
 
+    /// Before the first activation a package may run the service on each node. Clients use the one with the address.
+    fn node_in_service(&self) -> Option<&str> {
+        match Vec::from_iter(self.nodes.iter().filter(|node| node.has_address))[..] {
+            [only] if self.last_active().is_none() && !self.is_replicated => Some(&only.name),
+            _ => self.only_holder(),
+        }
+    }
+
     pub fn standbys(&self) -> Vec<&str> {
         self.with_role(|role| *role == Role::Standby)
     }
@@ -183,7 +198,10 @@ impl Situation {
         );
         for advice in self.advice_for_standbys() {
             if let SuggestedCommand::Run { procedure, node, .. } = advice.command {
-                ways.push((node, procedure));
+                let has_copy = procedure == Procedure::Rejoin && self.has_procedure(Procedure::Clone);
+                let needs_data = self.node(&node).is_some_and(|node| matches!(node.role, Role::NoStandby { .. }));
+                ways.push((node.clone(), procedure));
+                ways.extend((has_copy && needs_data).then_some((node, Procedure::Clone)));
             }
         }
         Ok(ways)

@@ -3,10 +3,15 @@
 //! Invariant: the checks on the nodes decide the roles. The system record only adds history.
 //! Invariant: a node without an answer is never called down or inactive.
 
+use crate::cluster::ClusterNode;
 use crate::lag::Lag;
+use crate::precheck::Verdict;
+use hawiz_core::data::NodeData;
 use hawiz_core::plan::{LookAnswer, Plan, Procedure, Reach, ServiceAnswer};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::system_record::{PendingCleanUp, SystemRecord};
+use hawiz_core::suggestion::SuggestedCommand;
+use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Role {
@@ -40,6 +45,10 @@ pub struct Node {
     /// No run has ever locked it.
     pub is_new: bool,
     pub lag: Option<Lag>,
+    /// That of the service.
+    pub has_address: bool,
+    /// An alarm is false there, or it cannot reach the service. No command removes that.
+    pub has_obstacle: bool,
 }
 
 /// What can be done with an unfinished run.
@@ -91,6 +100,8 @@ pub struct OwnRun {
     /// The target, if it is a failover.
     pub moves_to: Option<String>,
     pub is_setup: bool,
+    /// The target, if it is a `rejoin` or a `clone`.
+    pub makes_standby: Option<String>,
     /// See [`hawiz_engine::begun_promotion`].
     pub has_begun_promotion: bool,
     /// The source, if [`hawiz_engine::is_takeover_refused`].
@@ -139,14 +150,26 @@ impl Work {
 pub struct Situation {
     /// Empty if several nodes may be active.
     pub nodes: Vec<Node>,
+    /// Takes their place then.
+    pub cluster: Vec<ClusterNode>,
+    /// The playbook has `roles`.
+    pub has_roles: bool,
     /// If several nodes may be active: the checks of `status` together.
     pub checks: Option<LookAnswer>,
     /// `None` if neither playbook nor site file has a check.
     pub service: Option<ServiceAnswer>,
     /// The service does not answer, although an activation of the active node would change nothing.
     pub lacks_nothing: bool,
+    /// The checks of the service that need no silent node are true.
+    pub answers_in_part: bool,
+    /// The one that a failover would choose.
+    pub best_standby: Option<String>,
+    /// A suggested failover has `--to`.
+    pub names_target: bool,
+    /// Empty until [`crate::precheck`] has examined the situation.
+    pub verdicts: BTreeMap<SuggestedCommand, Verdict>,
     /// What the probe says of each node that answers. Empty if all nodes have their roles.
-    pub data: Vec<hawiz_core::data::NodeData>,
+    pub data: Vec<NodeData>,
     pub work: Work,
     pub record: Option<SystemRecord>,
     /// What the false checks with `alarm = true` have printed.
@@ -164,6 +187,9 @@ pub struct Situation {
     /// The playbook has `standby`.
     pub is_replicated: bool,
     pub procedures: Vec<Procedure>,
+    /// From the playbook's menu.
+    pub labels: BTreeMap<Procedure, String>,
+    pub setup_order: Vec<Procedure>,
     /// Its name, if it is a system of an application.
     pub system: Option<String>,
     /// Only the survey of a whole application sets it.
@@ -207,6 +233,35 @@ impl Situation {
         self.procedures.contains(&procedure)
     }
 
+    pub fn node(&self, name: &str) -> Option<&Node> {
+        self.nodes.iter().find(|node| node.name == name)
+    }
+    pub fn silent(&self) -> Vec<&str> {
+        let members = self.cluster.iter().filter(|node| node.is_silent).map(|node| node.name.as_str());
+        self.nodes.iter().filter(|node| node.is_silent).map(|node| node.name.as_str()).chain(members).collect()
+    }
+    /// If several nodes may be active: those that serve clients, and answer.
+    pub fn serving_members(&self) -> Vec<&str> {
+        self.cluster.iter().filter(|node| node.serves && !node.is_silent).map(|node| node.name.as_str()).collect()
+    }
+    pub(crate) fn has_obstacle(&self, name: &str) -> bool {
+        self.node(name).is_some_and(|node| node.has_obstacle)
+    }
+    pub(crate) fn data_of(&self, node: &str) -> Option<&NodeData> {
+        self.data.iter().find(|data| data.node == node)
+    }
+
+    /// The command that runs a procedure of this system on a node.
+    pub fn command(&self, procedure: Procedure, node: &str) -> SuggestedCommand {
+        let system = self.system.as_deref();
+        match procedure {
+            Procedure::Activate => SuggestedCommand::activate(node),
+            Procedure::Deactivate => SuggestedCommand::deactivate(node, system),
+            Procedure::Setup => SuggestedCommand::setup(node, system),
+            other => SuggestedCommand::run(other, node, system),
+        }
+    }
+
     /// Whether the system was built without hawiz, and serves its clients in another way so far.
     pub fn awaits_its_address(&self) -> bool {
         let is_new = self.record.as_ref().is_none_or(|record| record.since.is_empty() && record.unfinished.is_none());
@@ -234,7 +289,7 @@ impl Situation {
         let is_barred = self.holders().len() > 1 || !self.strays().is_empty();
         let is_known = self.with_role(|role| matches!(role, Role::Unknown | Role::Inactive)).is_empty();
         match self.nodes.iter().any(is_ready) {
-            _ if !self.is_exclusive() => None,
+            _ if !self.is_exclusive() => Some(self.verdicts.get(&self.planned_failover()?.command)?.refusal.is_none()),
             _ if is_barred => Some(false),
             true => Some(true),
             false => is_known.then_some(false),

@@ -21,7 +21,8 @@ pub enum SystemState {
     UnfinishedRun,
     /// A run of this control host is working now.
     RunInProgress,
-    /// One node is active, but a standby is missing, or another node has a stray part of the service.
+    /// One node is active, but a standby is missing, or another node has a stray part of the service. If several nodes may be
+    /// active: a failover would be refused.
     StandbyMissing,
     /// One node is active. Another one does not answer, or cannot be checked.
     PeerUnknown,
@@ -74,7 +75,12 @@ impl Situation {
         let (state, exit) = match self.checks {
             None => self.state_of_nodes(),
             Some(LookAnswer::No) => (SystemState::CheckFailed, Exit::NotReady),
-            Some(LookAnswer::Yes) if self.is_unreadable => (SystemState::PeerUnknown, Exit::Unknown),
+            Some(LookAnswer::Yes) if self.is_unreadable || self.has_roles && !self.silent().is_empty() => {
+                (SystemState::PeerUnknown, Exit::Unknown)
+            }
+            Some(LookAnswer::Yes) if self.can_take_over() == Some(false) => {
+                (SystemState::StandbyMissing, Exit::NotReady)
+            }
             Some(LookAnswer::Yes) => (SystemState::Ok, Exit::Ok),
             Some(_) => (SystemState::Unknown, Exit::Unknown),
         };

@@ -27,6 +27,7 @@ impl Situation {
                 format!("a run is in progress; no node is active{down}")
             }
             (SystemState::RunInProgress, _) => format!("a run is in progress; {active} is active"),
+            (SystemState::StandbyMissing, false) => "every check is true, but a failover would be refused".into(),
             (SystemState::StandbyMissing, _) if !self.strays().is_empty() => {
                 but(&format!("{} is not fully inactive", self.strays().join(", ")))
             }
@@ -94,6 +95,7 @@ impl Situation {
             _ if !self.is_exclusive() => match state {
                 SystemState::Ok => "every check is true".into(),
                 SystemState::CheckFailed => "a check is false".into(),
+                SystemState::StandbyMissing => "a failover would be refused".into(),
                 _ => "cannot tell".into(),
             },
             ([node], _) if self.partly_active().is_some() && has_run => {

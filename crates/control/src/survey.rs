@@ -3,6 +3,8 @@
 //! Invariant: only looks are sent.
 //! Invariant: the service is asked whatever the nodes have answered.
 
+mod for_advice;
+
 use crate::lag::Lag;
 use crate::situation::{HeldLock, Node, OwnRun, Role, WaysOn, Work};
 use crate::state::SystemState;
@@ -63,13 +65,14 @@ impl Survey<'_> {
             has_findings: !self.false_checks(files.playbook(), |_| true).is_empty(),
             alarms: self.alarms(files.playbook()),
             procedures: files.playbook().procedures.iter().map(|(name, _)| name.as_str().into()).collect(),
+            has_roles: files.playbook().roles().is_some(),
             system: plan.part_name().map(String::from),
             ..Situation::default()
         };
         self.find_work(&mut situation, &reachable);
         self.add_own_record(&mut situation);
         situation.nodes =
-            self.inspection.proof.iter().map(|(name, status)| self.node(name, status, &situation)).collect();
+            self.inspection.proof.iter().map(|(name, status)| self.node(name, status, files.playbook())).collect();
         // A run that fences locks the control host too. Its own lock matters only if it must be given up.
         if files.site().nodes.iter().any(|(_, node)| !node.fence.is_empty()) {
             let (here, run) = (["here".to_string()], situation.work.run.as_ref().map(|run| &run.id));
@@ -134,6 +137,7 @@ impl Survey<'_> {
         situation.has_conflict = !conflicts.is_empty();
         situation.remarks.extend(conflicts.into_iter().map(|conflict| conflict.why));
         situation.remarks.extend(neighbours::left_behind(plan, &records));
+        self.prepare_advice(&mut situation, files, nodes);
         situation
     }
 
@@ -254,12 +258,17 @@ impl Survey<'_> {
                 .journal
                 .as_ref()
                 .is_some_and(|(plan, _)| plan.procedure == hawiz_core::plan::Procedure::Setup),
+            makes_standby: run.journal.as_ref().and_then(|(plan, _)| {
+                plan.target
+                    .clone()
+                    .filter(|_| plan.exclusive && matches!(plan.procedure, Procedure::Rejoin | Procedure::Clone))
+            }),
             moves_to: run.journal.as_ref().and_then(|(plan, _)| plan.source().and(plan.target.clone())),
         });
         situation.work = work;
     }
 
-    fn node(&self, name: &str, status: &PeerStatus, situation: &Situation) -> Node {
+    fn node(&self, name: &str, status: &PeerStatus, playbook: &Playbook) -> Node {
         let silence = self.inspection.unreachable.get(name).map(|why| format!("cannot be reached: {why}"));
         let member = self.inspection.members.iter().find(|member| member.node == name);
         let (role, evidence) = match (status, member.map(|member| (member.state, &member.evidence))) {
@@ -269,16 +278,29 @@ impl Survey<'_> {
             }
             (_, Some((MemberState::Standby, evidence))) => (Role::Standby, evidence.as_str()),
             (_, Some((MemberState::Down, evidence))) => {
-                // The procedure with the id of its first false check makes it a standby.
                 let first = self.checks_with(&self.plan.standby, name, LookAnswer::No).into_iter().next();
-                let id = first.and_then(|step| step.id.rsplit('/').next()).map(Procedure::from);
-                let procedure = id.filter(|id| situation.procedures.contains(id)).unwrap_or(Procedure::Rejoin);
+                // Older playbooks give the check the id of its remedy.
+                let id =
+                    first.and_then(|step| step.id.rsplit('/').next()).filter(|id| playbook.procedure(id).is_some());
+                let remedy = first.and_then(|step| playbook.remedy_of(&step.id)).or(id.map(Procedure::from));
+                let procedure = remedy.unwrap_or(Procedure::Rejoin);
                 (Role::NoStandby { procedure }, evidence.as_str())
             }
             (_, Some((_, evidence))) => (Role::Inactive, evidence.as_str()),
             (_, None) => (Role::Inactive, "reachable"),
         };
-        Node { name: name.into(), role, evidence: evidence.into(), is_silent: silence.is_some(), ..Node::default() }
+        let has_obstacle = self.false_checks(playbook, |step| step.alarm).iter().any(|look| look.node == name);
+        let failed = self.checks_with(&self.plan.proof, name, LookAnswer::No);
+        let has_address = failed.iter().any(|step| all_looks(step, |look| look.kind.checks_address()));
+        Node {
+            name: name.into(),
+            role,
+            has_address,
+            has_obstacle,
+            evidence: evidence.into(),
+            is_silent: silence.is_some(),
+            ..Node::default()
+        }
     }
 
     /// The checks of `inactive` or `standby` that have this answer on a node.

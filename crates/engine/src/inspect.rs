@@ -11,6 +11,7 @@
 mod data;
 mod effects;
 mod first_questions;
+mod quick;
 mod steps;
 
 pub use crate::nodes::needed::needed_nodes;
@@ -25,6 +26,7 @@ use hawiz_core::records::event::{LookTaken, PeerStatus};
 use hawiz_core::records::redundancy::{Member, Rank};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::shell::{ShellCommand, Value};
+pub use quick::inspect_quickly;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Duration;
@@ -42,6 +44,8 @@ pub struct Inspection {
     pub members: Vec<Member>,
     /// Messages about checks that are false and changes that would be refused.
     pub refused: Vec<String>,
+    /// Those that come from a step: message → instance.
+    pub refusing_steps: BTreeMap<String, String>,
     /// Messages about steps that a run continues without, and about guards that could not tell.
     pub warned: Vec<String>,
     /// Counts: changes that would be made, changes done already, checks that are true, and checks
@@ -190,6 +194,9 @@ struct Inspector<'a> {
     touched: bool,
     /// The changes that would have been made before this point.
     pending: Vec<&'a Step>,
+    /// See [`inspect_quickly`].
+    is_quick: bool,
+    was_cut_short: bool,
     /// Without one, nothing is waited for.
     clock: Option<&'a dyn crate::Clock>,
 }
@@ -198,8 +205,24 @@ impl<'a> Inspector<'a> {
     fn new(plan: &'a Plan, client: &'a mut dyn NodeClient, options: InspectOptions<'a>) -> Self {
         let InspectOptions { values, masker, overrides, undoes, .. } = options;
         let (out, early) = (Inspection { values, ..Inspection::default() }, plan.preflight_set());
-        let (known, dirty, behind, touched, pending, clock) = Default::default();
-        Inspector { plan, client, masker, overrides, undoes, out, known, early, dirty, behind, touched, pending, clock }
+        let (known, dirty, behind, touched, pending, is_quick, was_cut_short, clock) = Default::default();
+        Inspector {
+            plan,
+            client,
+            masker,
+            overrides,
+            undoes,
+            out,
+            known,
+            early,
+            dirty,
+            behind,
+            touched,
+            pending,
+            is_quick,
+            was_cut_short,
+            clock,
+        }
     }
 
     fn resolve_location(&mut self, place: &Location) -> Option<String> {
@@ -263,9 +286,10 @@ impl<'a> Inspector<'a> {
     /// Takes looks in parallel and stores their results in order.
     fn look_all(&mut self, requests: Vec<LookRequest>) -> Vec<Option<LookResult>> {
         let (plan, out) = (self.plan, &self.out);
+        let limit = if self.is_quick { quick::DEADLINE } else { Duration::MAX };
         // A look is not sent if a value is unknown (`None`) or its node cannot be reached.
         let prepare = |w: &LookRequest| {
-            let call = prepare(plan, &out.values, &w.node, w.look, w.deadline)?;
+            let call = prepare(plan, &out.values, &w.node, w.look, w.deadline.min(limit))?;
             Some(out.unreachable.get(&w.node).map_or(Ok(call), |why| Err(why.clone())))
         };
         let calls: Vec<Option<Result<LookCall, String>>> = requests.iter().map(prepare).collect();
@@ -281,6 +305,8 @@ impl<'a> Inspector<'a> {
     }
 
     fn record_reply(&mut self, request: LookRequest, answer: Result<LookReply, String>) -> LookResult {
+        self.was_cut_short |=
+            request.deadline > quick::DEADLINE && answer.as_ref().is_ok_and(|reply| reply.problem.is_some());
         let reply = answer.unwrap_or_else(|why| {
             let problem = Some(format!("cannot reach {}: {why}", request.node));
             self.out.unreachable.insert(request.node.clone(), why);

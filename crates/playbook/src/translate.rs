@@ -163,6 +163,9 @@ pub fn unknown_ids(words: &Translation, playbook: &Playbook) -> Vec<(std::ops::R
             out.push((id.span.clone(), format!("the playbook has no input `{}`", id.value)));
         }
     }
+    for (id, _) in words.menu.iter().filter(|(id, _)| playbook.procedure(id.as_str()).is_none()) {
+        out.push((id.span.clone(), format!("the playbook has no procedure `{}`", id.value)));
+    }
     for (id, _) in &words.stages {
         if stages(&id.value).is_none() {
             out.push((id.span.clone(), format!("the playbook has no stage `{}`", id.value)));

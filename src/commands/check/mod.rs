@@ -21,7 +21,7 @@ use crate::ui::layout::{count, wrap_indented};
 use crate::ui::plan::status::{PlanSummary, StepStatus, step_status};
 use crate::ui::plan::{PlanFormat, render};
 use crate::ui::{Emphasis, Observations, Style};
-use hawiz_control::refusals::{node_refusals, of_neighbours, older_source, refusals};
+use hawiz_control::refusals::{node_refusals, of_new_run, refusals};
 use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{Plan, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
@@ -43,7 +43,7 @@ pub(super) fn run(
 ) -> CommandResult {
     let (common, mut unready) = (&site.common, Vec::new());
     let (reading, state_dir) = (Reading::new(common, wait.timeout, true)?, common.state_dir()?);
-    let planning = Planning::new(site, Contact::read_only(common, Some(reading)));
+    let planning = Planning::new(site, Contact::read_only(common, Some(reading)).with_any_roles());
     let run = planning.plan(procedure, roles, inputs).inspect_err(|error| {
         // A node on the command line may select only some systems of an application.
         let is_for_all =
@@ -94,10 +94,9 @@ fn examine(common: &GlobalArgs, system: SystemPlan, reading: Reading, is_strict:
     inspection.warned.extend(hawiz_core::records::active_node::possible_loss(plan, &inspection.proof));
     let style = Style::stdout(color_mode(common), verbosity(common));
     let mut problems = node_refusals(plan, &inspection, &mut nodes(&mut fleet));
-    let (conflicts, neighbours) = of_neighbours(plan, &inspection, &mut nodes(&mut fleet));
+    let (conflicts, neighbours) = of_new_run(plan, &inspection, &mut nodes(&mut fleet));
     problems.extend(conflicts);
     inspection.warned.extend(neighbours);
-    problems.extend(older_source(plan, &inspection, &mut nodes(&mut fleet)));
     let mut notes = data::forecast(
         data::own_record(common, plan),
         (plan, &Default::default()),

@@ -93,7 +93,8 @@ impl Examination<'_> {
         if let Some(why) = self.inspection.unreachable.get(node) {
             return (self.plan.lost_node() != Some(node)).then(|| format!("{node} cannot be examined: {why}"));
         }
-        let setup = match self.files.make_plan(Procedure::Setup, Some(node.clone()), None) {
+        let procedure = if self.can_be_adopted(node) { Procedure::Adopt } else { Procedure::Setup };
+        let setup = match self.files.make_plan(procedure.clone(), Some(node.clone()), None) {
             Ok(setup) => setup,
             Err(why) => return Some(format!("cannot tell whether {node} is set up: {why}").replace('\n', " ")),
         };
@@ -112,10 +113,25 @@ impl Examination<'_> {
         if missing.len() > MAX_MISSING {
             steps += &format!(" and {} more", missing.len() - MAX_MISSING);
         }
-        let command = SuggestedCommand::setup(node, self.plan.part_name());
+        let command = match procedure {
+            Procedure::Adopt => SuggestedCommand::run(procedure, node, self.plan.part_name()),
+            _ => SuggestedCommand::setup(node, self.plan.part_name()),
+        };
         Some(match is_certain {
             true => format!("{node} is not set up; not true there: {steps}. To do that: {command}"),
             false => format!("cannot tell whether {node} is set up: {steps}"),
+        })
+    }
+
+    /// Such a node can take over, whoever has prepared it. The failover's own checks judge its configuration.
+    fn can_be_adopted(&mut self, node: &str) -> bool {
+        let plan = self
+            .files
+            .playbook
+            .has_shipped(Procedure::Adopt)
+            .then(|| self.files.make_plan(Procedure::Adopt, Some(node.into()), None));
+        plan.and_then(Result::ok).is_some_and(|plan| {
+            inspect::inspect_quickly(&plan, self.inspection, self.fleet, environment_masker()).refused.is_empty()
         })
     }
 

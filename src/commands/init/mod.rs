@@ -199,9 +199,18 @@ pub(super) fn write_files(common: &GlobalArgs, args: &InitArgs) -> Result<String
     // runs already, and cannot fail over without it.
     let is_replicated = playbook.has(Procedure::Rejoin);
     let has_setup = (is_own || is_replicated) && playbook.has(Procedure::Setup);
-    // `setup all` activates a node too.
-    let needless = if has_setup { "  hawiz activate" } else { "  hawiz setup" };
-    let next = include_str!("next_commands.txt").split_inclusive('\n').filter(|line| !line.starts_with(needless));
+    let is_exclusive = playbook.is_exclusive();
+    let finds_source = playbook.has_failover() && (is_exclusive || playbook.roles().is_some());
+    let is_possible = |line: &&str| match line.split_whitespace().nth(1) {
+        Some("setup") => has_setup,
+        // `setup all` activates a node too.
+        Some("activate") => !has_setup && is_exclusive && playbook.has(Procedure::Activate),
+        Some("status") => !is_exclusive,
+        Some("check") => finds_source,
+        Some("failover") => finds_source && is_exclusive && (nodes.len() == 2 || is_replicated),
+        _ => true,
+    };
+    let next = include_str!("next_commands.txt").split_inclusive('\n').filter(is_possible);
     let next = next.collect::<String>().replace("NODE", &nodes[0].name);
     // The flags stand before the subcommand.
     let program = SuggestedCommand::Other("".into()).to_string();

@@ -8,6 +8,7 @@ use crate::console::CommandResult;
 use crate::load::LoadedPlan;
 use crate::runner::dry_run::DryRun;
 use crate::runner::unattended;
+use hawiz_control::resume::Direction;
 use hawiz_core::plan::{Change, Gate, Location, Look, LookAnswer, Manual, Plan, Stage, Step, StepKind, Undo};
 use hawiz_core::records::event::Outcome;
 use hawiz_core::records::run_state::{RunState, StepState};
@@ -53,7 +54,7 @@ impl ResumeDryRun<'_> {
             remaining.stages.splice(0..0, proof_stage(plan, &answer.attest));
             (remaining.exclusive, remaining.activates) = (false, false);
         }
-        self.dry_run(common, remaining, Some((plan, state)))
+        self.dry_run(common, remaining, Direction::Run)
     }
 
     /// Shows what a rollback would do.
@@ -105,19 +106,17 @@ impl ResumeDryRun<'_> {
                 .collect(),
             ..plan.clone()
         };
-        self.dry_run(common, undo_plan, None)
+        self.dry_run(common, undo_plan, Direction::RollBack)
     }
 
-    fn dry_run(&self, common: &GlobalArgs, plan: Plan, resumed: Option<(&Plan, &RunState)>) -> CommandResult {
+    fn dry_run(&self, common: &GlobalArgs, plan: Plan, direction: Direction) -> CommandResult {
         let (loaded, values) = (&LoadedPlan { plan, ..self.loaded.clone() }, self.state.values.clone());
-        let undoes = resumed.is_none().then_some((&self.loaded.plan, self.state));
         DryRun {
             loaded,
             answer: self.answer,
             values,
             run: Some(self.run),
-            resumed,
-            undoes,
+            continues: Some((direction, &self.loaded.plan, self.state)),
             way_back: None,
             fleet: None,
         }

@@ -49,6 +49,17 @@ impl SystemStatus {
         let pending: Vec<String> = situation.work.clean_ups.iter().map(PendingCleanUp::describe).collect();
         fields.insert("pending".into(), json!(pending));
         fields.insert("next".into(), next_steps(&super::commands(situation.advice(), site)));
+        let blocked = situation.candidates().into_iter().filter_map(|advice| {
+            Some(json!({ "command": advice.command.at_site(site), "why": advice.refusal()?.why }))
+        });
+        fields.insert("blocked".into(), blocked.collect());
+        if situation.has_roles {
+            let roles = situation
+                .cluster
+                .iter()
+                .map(|node| (node.name.clone(), json!(node.role.as_ref().map(|(_, title)| title))));
+            fields.insert("roles".into(), roles.collect());
+        }
         fields.insert("locked_by".into(), json!(locks.values().next()));
         fields.into()
     }

@@ -13,17 +13,17 @@ mod json;
 mod screen;
 
 use crate::cli::{GlobalArgs, OutputArg, StatusArgs};
-use crate::console::{color_mode, print, print_bytes, verbosity};
+use crate::console::{color_mode, output_format, print, print_bytes, print_wrapped, verbosity};
 use crate::load::{self, LoadedPlan, LoadedSite, System};
 use crate::runner::fleet::connect_fleet;
 use crate::runner::last_check::LastCheck;
 use crate::runner::last_proof::LastProof;
-use crate::runner::login_prompts::{LoginPrompter, answers_from_environment};
 use crate::runner::readiness::{nodes, observations};
 use crate::runner::reading::Reading;
-use crate::runner::situation::{Overview, survey};
-use crate::ui::{Observations, Style};
-use hawiz_control::advice::Advice;
+use crate::runner::situation::{Inquiry, Overview, survey};
+use crate::ui::report::command_lines;
+use crate::ui::{Observations, OutputFormat, Style};
+use hawiz_control::advice::{Advice, Rank};
 use hawiz_control::application::{Placement, join, overall_advice, overall_state};
 use hawiz_control::state::SystemState;
 use hawiz_control::{Situation, reachable_nodes};
@@ -32,6 +32,7 @@ use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::shell::quote_text;
+use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_engine::inspect::Inspection;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -99,17 +100,19 @@ struct SystemStatus {
 }
 
 impl SystemStatus {
-    fn of(system: &System, on: Option<&str>, reading: Reading, logins: LoginPrompter) -> Result<SystemStatus, Fatal> {
+    fn of(system: &System, on: Option<&str>, reading: Reading, inquiry: &Inquiry) -> Result<SystemStatus, Fatal> {
         let (common, files) = (&system.common, &system.files()?);
         let loaded =
             files.load_plan(Procedure::Status, on.filter(|node| system.concerns(node)).map(String::from), None)?;
         let (plan, state_dir) = (&loaded.plan, &common.state_dir()?);
-        let fleet = &mut connect_fleet(plan, &loaded.site_folder, state_dir, logins).answers_within(reading.limit);
+        let fleet =
+            &mut connect_fleet(plan, &loaded.site_folder, state_dir, (inquiry.logins)()).answers_within(reading.limit);
         let inspect = |client: &mut dyn NodeClient| reading.inspect(plan, client, true, BTreeMap::new());
-        let (situation, inspection) = survey((files, plan, &common.system_of(plan)), state_dir, fleet, inspect);
+        let (mut situation, inspection) = survey((files, plan, &common.system_of(plan)), state_dir, fleet, inspect);
         let mut members = reachable_nodes(plan, &inspection);
         members.retain(|node| plan.proof.iter().any(|proof| proof.node == *node));
         hawiz_control::roles::refuse_duplicate_nodes(&members, fleet)?;
+        inquiry.examine(&mut situation, files, &inspection, fleet);
         let (last_check, mut last_proof) = (LastCheck::load(state_dir, plan), LastProof::load(state_dir, files));
         if let Some(proof) =
             last_proof.as_mut().filter(|proof| reachable_nodes(plan, &inspection).contains(&proof.node))
@@ -143,10 +146,10 @@ impl<'a> SiteStatus<'a> {
         site: &'a LoadedSite,
         on: Option<&str>,
         reading: Reading,
-        logins: &dyn Fn() -> LoginPrompter,
+        inquiry: &Inquiry,
     ) -> Result<SiteStatus<'a>, Fatal> {
         site.on(on)?;
-        let systems = site.systems.iter().map(|system| SystemStatus::of(system, on, reading, logins()));
+        let systems = site.systems.iter().map(|system| SystemStatus::of(system, on, reading, inquiry));
         let systems: Vec<SystemStatus> = systems.collect::<Result<_, _>>()?;
         let placements = Vec::from_iter(systems.iter().map(|it| Placement::of(&it.loaded.plan, &it.situation)));
         let mut situations = Vec::from_iter(systems.iter().map(|it| it.situation.clone()));
@@ -162,9 +165,30 @@ fn commands(advice: Vec<Advice>, site: Option<&str>) -> Vec<(String, String)> {
     advice.into_iter().map(|advice| (advice.purpose, advice.command.at_site(site))).collect()
 }
 
-/// `logins` may ask the operator.
-pub(super) fn overview(site: &LoadedSite, logins: &dyn Fn() -> LoginPrompter) -> Result<Overview, Fatal> {
-    let mut status = SiteStatus::of(site, None, Reading::new(&site.common, None, true)?.without_progress(), logins)?;
+/// Adds the advice to the last lines of a run on a terminal. The wizard shows it itself.
+pub(super) fn print_advice(site: &LoadedSite) {
+    let common = &site.common;
+    if common.in_wizard || common.quiet || output_format(common) != OutputFormat::Term {
+        return;
+    }
+    // The run has its result, whatever comes of this.
+    let Ok(status) =
+        Reading::new(common, None, false).and_then(|reading| SiteStatus::of(site, None, reading, &Inquiry::PLAIN))
+    else {
+        return;
+    };
+    let first = overall_advice(&status.situations, status.first).into_iter().next();
+    if let Some(advice) = first.filter(|it| it.rank == Rank::Recommended && it.command != SuggestedCommand::Nodes) {
+        print_wrapped(&format!("  Recommended now. {}:", advice.purpose));
+        print(&format!(
+            "{}\n",
+            command_lines(&escape_line(&advice.command.to_string()), 4, status.style.width).join("\n")
+        ));
+    }
+}
+
+pub(super) fn overview(site: &LoadedSite, inquiry: &Inquiry) -> Result<Overview, Fatal> {
+    let mut status = SiteStatus::of(site, None, Reading::new(&site.common, None, true)?.without_progress(), inquiry)?;
     let text = status.screen(status.systems.iter().map(|system| system.overview(&status.style)).collect()).text();
     let is_proven =
         status.systems.iter().all(|it| it.last_proof.as_ref().is_some_and(|proof| proof.outdated.is_none()));
@@ -177,14 +201,17 @@ fn site_status(site: &LoadedSite, args: &StatusArgs) -> Result<PrintedStatus, Fa
         common.site.as_ref().filter(|_| !args.sites.is_empty()).map(|path| quote_text(&path.display().to_string()));
     let reading = Reading::new(common, args.wait.timeout, false)?;
     load::leave_current_folder();
-    let status = SiteStatus::of(site, args.set.on.as_deref(), reading, &answers_from_environment)?;
-    let next = commands(overall_advice(&status.situations, status.first), path.as_deref());
+    let status = SiteStatus::of(site, args.set.on.as_deref(), reading, &Inquiry::PLAIN)?;
+    let (blocked, possible): (Vec<_>, _) =
+        overall_advice(&status.situations, status.first).into_iter().partition(|advice| advice.refusal().is_some());
+    let next = commands(possible, path.as_deref());
     let text = if common.output == Some(OutputArg::Json) {
         let parts = status.systems.iter().map(|system| system.document(path.as_deref(), &status.style));
         format!("{}\n", escape::json(&format!("{:#}", status.document(parts.collect(), &next))))
     } else {
         let (parts, tables): (Vec<_>, Vec<_>) = status.systems.iter().map(|it| it.findings(&status.style)).unzip();
         let mut screen = status.screen(parts);
+        screen.add_blocked(&blocked);
         screen.add_commands(&next);
         tables.iter().filter(|table| !table.is_empty()).fold(screen.text(), |text, table| format!("{text}\n{table}"))
     };

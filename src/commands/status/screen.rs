@@ -7,6 +7,7 @@ use crate::ui::report::command_lines;
 use crate::ui::table::{Overflow, table};
 use crate::ui::{Emphasis, Style, parse_time};
 use hawiz_control::Situation;
+use hawiz_control::advice::Advice;
 use hawiz_control::situation::{Node, Role};
 use hawiz_control::state::SystemState;
 use hawiz_core::escape::{display_width, escape_line, truncate};
@@ -51,6 +52,16 @@ impl Screen {
     }
     fn add(&mut self, text: impl AsRef<str>) {
         self.lines.push(format!("    {}", escape_line(text.as_ref())));
+    }
+    /// The commands that would be refused, with each reason once.
+    pub fn add_blocked(&mut self, all: &[Advice]) {
+        for (at, advice) in all.iter().enumerate() {
+            let Some(refusal) = advice.refusal().filter(|_| all[..at].iter().all(|other| other.rank != advice.rank))
+            else {
+                continue;
+            };
+            self.add(refusal.describe(&advice.command));
+        }
     }
     /// Commands, each with its purpose in front. If that is too long, the commands have lines of their own, which can be copied.
     pub fn add_commands(&mut self, commands: &[(String, String)]) {
@@ -127,6 +138,8 @@ impl SystemStatus {
         }
         if self.loaded.plan.exclusive {
             self.node_table(style, width - 4).iter().for_each(|row| screen.add(row));
+        } else {
+            self.add_cluster(&mut screen);
         }
         if let Some(answer) = situation.service.as_ref().filter(|_| !situation.awaits_its_address()) {
             screen.add(answer.describe());
@@ -141,6 +154,24 @@ impl SystemStatus {
             screen.add(proof.describe(&moment(&proof.at)));
         }
         screen
+    }
+
+    /// The nodes, if several may be active.
+    fn add_cluster(&self, screen: &mut Screen) {
+        let situation = &self.situation;
+        let mut rows = vec![["NODE", "ROLE", "STATE"].map(String::from).to_vec()];
+        for node in situation.cluster.iter().filter(|node| situation.has_roles || node.is_silent) {
+            let role = node.role.as_ref().map_or("-", |(id, title)| self.loaded.stage_title(id).unwrap_or(title));
+            rows.push(vec![node.name.clone(), role.into(), node.evidence.clone()]);
+        }
+        if rows.len() > 1 {
+            table(&rows, 2, Overflow::Wrap, screen.width - 4).iter().for_each(|row| screen.add(row));
+        }
+        if let Some(way) = situation.planned_failover().filter(|_| situation.can_take_over().is_some()) {
+            screen.add(way.refusal().map_or("the first checks of a planned failover pass".into(), |refusal| {
+                format!("a planned failover would be refused: {}", refusal.why)
+            }));
+        }
     }
 
     fn node_table(&self, style: &Style, width: usize) -> Vec<String> {

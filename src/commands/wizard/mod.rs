@@ -4,6 +4,7 @@
 //! Invariant: a choice changes nothing by itself. Its command asks first, and gets neither `--yes` nor an attestation that the
 //! operator has not typed.
 
+mod arguments;
 mod command;
 mod first_steps;
 mod procedures;
@@ -14,10 +15,10 @@ use crate::cli::{GlobalArgs, InputArgs, OutputArg};
 use crate::console::{CommandResult, is_interactive, print, print_wrapped};
 use crate::load::{self, LoadedFiles, LoadedSite};
 use crate::prompt::form::Ended;
-use crate::runner::login_prompts::{LoginPrompter, RememberedLogins};
+use crate::runner::login_prompts::RememberedLogins;
 use crate::runner::preview::terminal;
 use crate::runner::series::has_ended_well;
-use crate::runner::situation::Overview;
+use crate::runner::situation::{Inquiry, Overview};
 use hawiz_control::choices::{Action, Choice, Circumstances, Offer, drill, set_up_all};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
@@ -32,7 +33,7 @@ pub(super) fn has_operator(common: &GlobalArgs) -> bool {
 /// Ends as `status` would at that moment.
 pub(super) fn run(
     common: &GlobalArgs,
-    look: impl Fn(&LoadedSite, &dyn Fn() -> LoginPrompter) -> Result<Overview, Fatal>,
+    look: impl Fn(&LoadedSite, &Inquiry) -> Result<Overview, Fatal>,
 ) -> CommandResult {
     if !has_operator(common) {
         let hint = Hint::command("see the state and the next commands", SuggestedCommand::Status);
@@ -48,18 +49,24 @@ pub(super) fn run(
         // The operator may have corrected the files since the last command.
         let site = LoadedSite::read(common, &InputArgs::default())?;
         let notice = terminal(common)?.notice("Checking the nodes and the service ...");
-        let overview = look(&site, &|| logins.prompter(common, notice.clone()));
+        known.has_failover =
+            site.systems.iter().filter_map(|system| system.playbook()).all(|playbook| playbook.has_failover());
+        let inquiry = Inquiry {
+            logins: &|| logins.prompter(common, notice.clone()),
+            wanted: &|situation| situation.commands_of_offer(&known),
+            progress: &|plan| notice.replace(&format!("Checking whether `{}` would work ...", plan.procedure)),
+        };
+        let overview = look(&site, &inquiry);
         notice.remove();
         let Overview { text, situation, exit, is_proven } = overview?;
         print(&text);
         let mut files = site.system(situation.system.as_deref()).files()?;
-        known.has_failover = files.playbook.has_failover();
         (known.has_drill, known.is_proven) = (files.playbook.drill.is_some(), is_proven);
         if may_be_done && situation.is_healthy() {
             return Ok(exit);
         }
         known.take_note_of(&situation);
-        let command = match choose(common, &situation.offer(&known))? {
+        let action = match choose(common, &situation.offer(&known))? {
             Action::Leave => return Ok(exit),
             Action::CheckAgain => {
                 (known.failed, known.succeeded, may_be_done) = (Vec::new(), Vec::new(), true);
@@ -73,10 +80,18 @@ pub(super) fn run(
                 }
                 procedures::choose(common, &files, &situation)?
             }
-            Action::Run(command) => Some(command),
+            other => Some(other),
         };
-        let Some(command) = command else { continue };
-        let ended = command::run(common, &files, &command)?;
+        let (command, refusal) = match action {
+            Some(Action::Run(command)) => (command, None),
+            Some(Action::Blocked(command, refusal)) => (command, Some(refusal)),
+            _ => continue,
+        };
+        let mut dialogue =
+            arguments::Dialogue { common, files: &files, situation: &situation, terminal: terminal(common)? };
+        let Ok(words) = dialogue.arguments(&command, refusal.as_ref()) else { continue };
+        let shown = if words == command.arguments() { command.clone() } else { SuggestedCommand::of_arguments(&words) };
+        let ended = command::start(common, &shown, &words)?;
         // A site that was just set up is to be proven next.
         may_be_done = has_ended_well(ended) && (command != set_up_all() || !known.has_drill);
         match ended {
@@ -102,12 +117,25 @@ pub(super) fn run(
 
 fn choose(common: &GlobalArgs, offer: &Offer) -> Result<Action, Fatal> {
     print("\n");
+    // The list is erased after the choice, and these lines stay.
+    for choice in &offer.choices {
+        if let Action::Blocked(command, refusal) = &choice.action {
+            print_wrapped(&refusal.describe(command));
+        }
+    }
     if let Some(repair) = &offer.for_person {
         print_wrapped(&format!("Needs a person: {repair}."));
     }
-    let item = |(at, Choice { label, cost, .. }): (usize, &Choice)| {
+    let item = |(at, Choice { label, cost, action }): (usize, &Choice)| {
         let is_recommended = at == 0 && offer.choices[0].action != Action::Leave;
-        (format!("{label}{}", if is_recommended { " (recommended)" } else { "" }), cost.clone())
+        let cost = match action {
+            Action::Blocked(_, refusal) if refusal.override_id.is_some() => {
+                "The cause is above. You can override it with a reason."
+            }
+            Action::Blocked(..) => "The cause is above.",
+            _ => cost,
+        };
+        (format!("{label}{}", if is_recommended { " (recommended)" } else { "" }), cost.to_string())
     };
     let items = Vec::from_iter(offer.choices.iter().enumerate().map(item));
     Ok(match terminal(common)?.ask_choices("What next?", &items) {

@@ -1,6 +1,5 @@
 //! The second list of the wizard: the procedures of the playbook, and the commands that no advice has named.
 
-use super::command::ask_node;
 use crate::cli::GlobalArgs;
 use crate::load::LoadedFiles;
 use crate::runner::preview::terminal;
@@ -9,15 +8,13 @@ use hawiz_control::choices::{Action, Choice, set_up_all};
 use hawiz_core::plan::{Plan, Procedure, StepKind, Undo};
 use hawiz_core::problem::Fatal;
 use hawiz_core::suggestion::SuggestedCommand as Command;
-use hawiz_playbook::playbook::{self, Stage, canonical};
 
-/// `None` if the operator goes back. The node of a procedure is empty, until [`complete`] asks for it.
-pub(super) fn choose(
-    common: &GlobalArgs,
-    files: &LoadedFiles,
-    situation: &Situation,
-) -> Result<Option<Command>, Fatal> {
-    let has = |procedure: Procedure| files.playbook.has(procedure);
+/// `None` if the operator goes back. The node of a procedure is empty, until [`super::arguments`] asks for it.
+pub(super) fn choose(common: &GlobalArgs, files: &LoadedFiles, situation: &Situation) -> Result<Option<Action>, Fatal> {
+    let open_failover = |purpose: &str, unplanned: bool| Choice {
+        label: format!("{purpose}: fail over"),
+        ..situation.choice(purpose, Command::failover(None, None, unplanned))
+    };
     let own = |label: &str, cost: &str, words: &str| Choice {
         label: label.into(),
         cost: cost.into(),
@@ -25,68 +22,35 @@ pub(super) fn choose(
     };
     let mut choices = vec![own("Show all checks", "Changes nothing.", "status -v")];
     if files.playbook.has_failover() {
-        choices.push(own("Would a failover work?", "Changes nothing.", "check failover"));
-        choices.push(situation.choice("Move the service", Command::failover(situation.active_node(), None, false)));
-        choices.push(situation.choice("If a node is lost", Command::failover(None, None, true)));
+        // The commands find the source themselves, if the playbook tells the roles.
+        let is_checkable = situation.is_exclusive() || situation.has_roles;
+        choices.extend(is_checkable.then(|| own("Would a failover work?", "Changes nothing.", "check failover")));
+        let planned = situation.planned_failover().filter(|_| situation.serving_members().len() < 2);
+        choices.push(match &planned {
+            Some(way) => situation.choice_of(way),
+            None => open_failover("Move the service", false),
+        });
+        choices.push(open_failover("If a node is lost", true));
+        if let Some(Command::Failover { to, .. }) =
+            planned.filter(|way| situation.is_exclusive() && way.refusal().is_none()).map(|way| way.command)
+        {
+            let to = to.map(|node| format!(" --to {node}")).unwrap_or_default();
+            choices.push(own("Fail over and back", "Two short outages.", &format!("drill --live{to}")));
+        }
     }
-    if situation.is_exclusive() {
-        choices.push(own("Fail over and back", "Two short outages.", "drill --live"));
-        choices
-            .extend(has(Procedure::Setup).then(|| situation.choice("After a change of the site file", set_up_all())));
+    if situation.is_exclusive() && files.playbook.has(Procedure::Setup) {
+        choices.push(situation.choice("After a change of the site file", set_up_all()));
     }
-    for name in names(files, situation) {
-        let label = format!("{name}: {}", title(files, &name));
-        let cost = files.trial_plan(&name).as_ref().map_or("Asks for the values that it needs.".into(), cost_of);
+    for (name, entry) in files.playbook.public_procedures() {
+        let label = files.label(name, &entry.label);
         choices.push(Choice {
-            label,
-            cost,
+            label: if label.is_empty() { format!("Run {name}") } else { format!("{label}: {name}") },
+            cost: files.trial_plan(name).as_ref().map_or("Asks for the values that it needs.".into(), cost_of),
             action: Action::Run(Command::run(name.into(), "", files.site.part.as_ref().map(|part| part.name.as_str()))),
         });
     }
     let items = Vec::from_iter(choices.iter().map(|choice| (choice.label.clone(), choice.cost.clone())));
-    Ok(match terminal(common)?.ask_choices("Which one?", &items).map(|at| choices.swap_remove(at).action) {
-        Ok(Action::Run(command)) => Some(command),
-        _ => None,
-    })
-}
-
-/// Those that are a part of another one come last. In an exclusive system the advice names the parts that are of use.
-fn names(files: &LoadedFiles, situation: &Situation) -> Vec<String> {
-    let all = &files.playbook.procedures;
-    let is_used = |name: &str| {
-        all.iter()
-            .flat_map(|(_, stages)| stages)
-            .any(|stage| stage.use_.as_ref().is_some_and(|used| used.value == name))
-    };
-    let is_part = |name: &str| !matches!(name.into(), Procedure::Activate | Procedure::Deactivate) && is_used(name);
-    let is_offered = |name: &&str| match Procedure::from(*name) {
-        Procedure::Activate | Procedure::Deactivate | Procedure::Rejoin => true,
-        Procedure::Setup => !situation.is_exclusive(),
-        // `hawiz uninstall` takes the nodes in the right order.
-        known @ (Procedure::Diagnose | Procedure::Uninstall) => !files.playbook.has_shipped(known),
-        other => !other.is_reserved() && (!is_part(name) || !situation.is_exclusive()),
-    };
-    let mut names = Vec::from_iter(all.iter().map(|(name, _)| name.as_str()).filter(is_offered));
-    names.sort_by_key(|name| is_part(name));
-    names.into_iter().map(String::from).collect()
-}
-
-/// The title of its stage with the most steps.
-fn title(files: &LoadedFiles, procedure: &str) -> String {
-    let stages = files.playbook.procedure(procedure).unwrap_or_default().iter().rev();
-    let weight = |stage: &&Stage| {
-        (
-            stage.steps.iter().filter(|step| !matches!(step.what, playbook::StepKind::Check(_))).count(),
-            stage.steps.len(),
-        )
-    };
-    let title = stages.max_by_key(weight).and_then(|stage| stage.stage.as_ref()).map_or("", |title| title.as_str());
-    let piece = |(at, text): (usize, &str)| match text {
-        _ if at % 2 == 0 => text.to_string(),
-        "target" | "node" => "a node".into(),
-        name => files.input_text(name).unwrap_or_else(|| "...".into()),
-    };
-    title.split(['{', '}']).enumerate().map(piece).collect()
+    Ok(terminal(common)?.ask_choices("Which one?", &items).ok().map(|at| choices.swap_remove(at).action))
 }
 
 fn cost_of(plan: &Plan) -> String {
@@ -101,37 +65,4 @@ fn cost_of(plan: &Plan) -> String {
             if is_final { " Not all can be undone." } else { "" }
         ),
     }
-}
-
-/// The arguments of a procedure's command, with the node and the values that it lacks. `None` if the operator goes back.
-pub(super) fn complete(
-    common: &GlobalArgs,
-    files: &LoadedFiles,
-    procedure: &str,
-    node: Option<&String>,
-) -> Result<Option<Vec<String>>, Fatal> {
-    let is_command = matches!(procedure.into(), Procedure::Activate | Procedure::Deactivate | Procedure::Setup);
-    let mut words = Vec::from_iter((!is_command).then_some("run").into_iter().chain([procedure]).map(String::from));
-    let mut node = node.cloned();
-    if node.is_none() && (is_command || files.missing_inputs(procedure, None).is_none()) {
-        node = ask_node(common, files, "On which node?", None)?;
-        if node.is_none() {
-            return Ok(None);
-        }
-    }
-    words.extend(node.iter().flat_map(|node| ["--on".to_string(), node.clone()]));
-    if let Some(part) = files.site.part.as_ref().filter(|_| !is_command && common.only.is_none()) {
-        words.extend(["--only".into(), part.name.clone()]);
-    }
-    for name in files.missing_inputs(procedure, node).unwrap_or_default() {
-        let Some(input) = files.playbook.input(&name) else { continue };
-        let prompt = if input.prompt.is_empty() { &name } else { &input.prompt };
-        let parse = |text: &str| match text {
-            "" => Err("a value is needed".to_string()),
-            text => canonical(input, text).map_err(|(why, _)| why),
-        };
-        let Ok(value) = terminal(common)?.ask_line(prompt, None, parse) else { return Ok(None) };
-        words.extend(["--set".into(), format!("{name}={value}")]);
-    }
-    Ok(Some(words))
 }

@@ -35,7 +35,7 @@ pub(super) struct Fold {
 
 impl Fold {
     pub fn new(plan: &Plan, series: Series, has_progress: bool) -> Fold {
-        let deactivates = matches!(plan.procedure, Procedure::Deactivate | Procedure::Rejoin);
+        let deactivates = matches!(plan.procedure, Procedure::Deactivate | Procedure::Rejoin | Procedure::Clone);
         let is_drill = plan.sandbox().is_some();
         Fold {
             series,

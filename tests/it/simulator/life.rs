@@ -167,7 +167,7 @@ impl Life {
                 }
             }
             (Incident::Advice(mishap), _) => {
-                for advice in self.site.situation().advice().into_iter().take(1) {
+                for advice in self.site.advice().into_iter().take(1) {
                     self.log.push(format!("  {}", advice.command));
                     self.command(mishap, |site| site.follow(&advice.command, &manner()));
                 }
@@ -272,7 +272,7 @@ impl Life {
                 return true;
             }
             let view = self.view_of(&self.site);
-            let mut commands = self.site.situation().advice().into_iter().map(|advice| (view.clone(), advice.command));
+            let mut commands = self.site.advice().into_iter().map(|advice| (view.clone(), advice.command));
             let Some((view, command)) = commands.find(|pair| !tried.contains(pair)) else { break };
             self.log.push(format!("  {command}"));
             self.command(Mishap::None, |site| site.follow(&command, &manner()));

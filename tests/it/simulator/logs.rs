@@ -268,7 +268,7 @@ fn happen(site: &Site, shared: &RefCell<World>, event: Event) {
         shared.borrow_mut().fault = Some("a healthy failover was refused".into());
     }
     if matches!(event, Event::Advice | Event::PowerOff(_) | Event::PowerOn(_)) {
-        let Some(advice) = site.situation().advice().into_iter().next() else { return };
+        let Some(advice) = site.advice().into_iter().next() else { return };
         if matches!(advice.command, SuggestedCommand::Activate { .. }) && shared.borrow().servers[last].role == "off" {
             shared.borrow_mut().fault =
                 Some(format!("`{}` is recommended, but {} has taken over", advice.command, name(last)));

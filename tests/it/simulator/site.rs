@@ -2,8 +2,10 @@
 
 use super::operator::Operator;
 use super::playbook::Shape;
+use hawiz_control::advice::Advice;
 use hawiz_control::application::Placement;
 use hawiz_control::clean_up::{self, Closing, Remedy};
+use hawiz_control::precheck::{Precheck, commands_of_advice};
 use hawiz_control::resume::{self, Continuation, Direction, RecordedRun};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Nodes, Situation, reachable_nodes, roles};
@@ -142,8 +144,15 @@ impl hawiz_control::Plans for &System {
     fn site(&self) -> &hawiz_playbook::site::Site {
         &self.site
     }
-    fn plan(&self, procedure: Procedure, target: Option<String>) -> Result<Plan, Fatal> {
-        Ok(Plan::clone(&self.plan_of(request(procedure, target)).expect("no node is left out")))
+    fn plan_with(
+        &self,
+        procedure: Procedure,
+        target: Option<String>,
+        roles: Option<FailoverRequest>,
+        off: &[String],
+    ) -> Result<Plan, Fatal> {
+        let plan = self.plan_of(PlanRequest { roles, off: off.to_vec(), ..request(procedure, target) });
+        plan.map(|plan| Plan::clone(&plan)).ok_or_else(|| Fatal::new(hawiz_core::problem::Exit::Usage, "a node is off"))
     }
 }
 
@@ -376,6 +385,17 @@ impl Site {
 
     pub fn placement(&self) -> Placement {
         self.outside_a_run(|plan, nodes| Placement::of_proofs(plan, &nodes.inspect(plan, true), nodes))
+    }
+
+    /// What `status` prints.
+    pub fn advice(&self) -> Vec<Advice> {
+        let mut situation = self.situation();
+        self.outside_a_run(|plan, nodes| {
+            let (seen, clock) = (&nodes.inspect(plan, true), &self.client());
+            Precheck { files: &&*self.system, nodes, seen, clock, progress: &|_| {} }
+                .examine(&mut situation, &commands_of_advice)
+        });
+        situation.advice()
     }
 
     pub fn situation(&self) -> Situation {

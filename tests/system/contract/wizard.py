@@ -69,7 +69,8 @@ class Wizard:
                 self.select(next(node for node in [*nodes, *self.entries] if node in self.entries))
             else:
                 word = re.search(r"Type `(\S+)`.*\Z", self.text)
-                self.type(f"{word[1]}\r" if word else ESCAPE)
+                has_default = re.search(r"\[\w+\]: *\Z", self.text)
+                self.type(f"{word[1]}\r" if word else "\r" if has_default else ESCAPE)
         words = self.relayed.read_text().splitlines()
         self.relayed.unlink()
         return tuple(word for word in words if word != "--in-wizard")

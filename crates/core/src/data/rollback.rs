@@ -3,10 +3,22 @@
 //! Invariant: a difference that was there before the run refuses nothing, because the rollback only restores it.
 
 use super::verdict::{describe, describe_shrinking};
-use super::{Finding, NodeData, Promotion, Relation, Role};
+use super::{Finding, Moment, NodeData, Promotion, Relation, Role};
+use crate::plan::Plan;
+use crate::records::run_state::RunState;
+use crate::records::system_record::SystemRecord;
 use crate::suggestion::SuggestedCommand;
+use std::sync::LazyLock;
 
-impl Promotion<'_> {
+impl<'a> Promotion<'a> {
+    /// `target`: the node that becomes active again.
+    pub fn of_rollback(plan: &'a Plan, state: &'a RunState, target: &'a str) -> Promotion<'a> {
+        // The run's own examinations are newer than any record.
+        static NO_RECORD: LazyLock<SystemRecord> = LazyLock::new(SystemRecord::default);
+        let (moment, earlier, was_begun) = (Moment::BeforeRollback, &state.data[..], state.has_tried_promotion(plan));
+        Promotion { plan, target, moment, record: &NO_RECORD, earlier, is_source_active: false, was_begun }
+    }
+
     /// What the run has last read from the target, if it may lack some of that now.
     fn former_data(&self, target: &NodeData) -> Option<&NodeData> {
         let mut earlier = self.earlier.iter().rev().filter_map(|then| then.of(self.target));
@@ -14,7 +26,7 @@ impl Promotion<'_> {
         (!target.position.relation_to(&then.position).has_all()).then_some(then)
     }
 
-    /// Then the rollback need not wait for the probe of a node that hangs.
+    /// Then the rollback does not wait long for the probe of a node that hangs.
     pub fn is_still_primary(&self, target: &NodeData) -> bool {
         target.is(Role::Primary) && self.former_data(target).is_none()
     }

@@ -21,7 +21,7 @@ pub(crate) fn skip_reason(cx: &mut Context, step: &Step) -> EngineResult<Option<
         return Ok(Some(Outcome::LeftOut("its node is not known: no role was found".into())));
     };
     // A change that was tried may have made its own condition false. The journal decides.
-    let was_tried = cx.run.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0);
+    let was_tried = cx.run.state.was_tried(step);
     if let Some(change) = cx.run.implying_step(step).filter(|_| !was_tried) {
         return Ok(Some(Outcome::Skipped(format!("not needed after `{}`", cx.run.title(change)))));
     }

@@ -7,6 +7,9 @@ use hawiz_core::records::event::PeerStatus;
 use hawiz_core::suggestion::SuggestedCommand;
 use std::time::Duration;
 
+/// For the probe of a standby that probably has nothing to add, and may hang.
+pub(super) const BRIEFLY: Duration = Duration::from_secs(3);
+
 pub(crate) trait DataContext: GuardContext {
     /// Unlike those of a guard, these looks are recorded.
     fn look(&mut self, requests: Vec<LookRequest>) -> Result<Vec<Option<LookResult>>, Self::Stop>;
@@ -35,7 +38,17 @@ fn take<C: DataContext>(
 
 /// The facts of the nodes that answer. `only`: of these nodes.
 pub(crate) fn probe<C: DataContext>(plan: &Plan, cx: &mut C, only: Option<&[&str]>) -> Result<Vec<NodeData>, C::Stop> {
+    probe_within(plan, cx, only, Duration::MAX)
+}
+
+pub(super) fn probe_within<C: DataContext>(
+    plan: &Plan,
+    cx: &mut C,
+    only: Option<&[&str]>,
+    limit: Duration,
+) -> Result<Vec<NodeData>, C::Stop> {
     let Some(step) = plan.probe() else { return Ok(Vec::new()) };
+    let step = &Step { look_deadline: step.look_deadline.min(limit), ..step.clone() };
     let results = take(cx, step, &|cx, node| cx.answers(node) && only.is_none_or(|only| only.contains(&node)))?;
     let read = |(node, result): (String, Option<LookResult>)| match result {
         Some(result) if result.answer == LookAnswer::Yes => {
@@ -111,9 +124,13 @@ pub(crate) fn examine<C: DataContext>(promotion: &Promotion, cx: &mut C) -> Resu
 fn compare_for_rollback<C: DataContext>(promotion: &Promotion, cx: &mut C) -> Result<DataComparison, C::Stop> {
     let Promotion { plan, target, .. } = *promotion;
     let mut nodes = probe(plan, cx, Some(&[target]))?;
-    if nodes.iter().any(|data| !promotion.is_still_primary(data)) {
-        let others = Vec::from_iter(plan.all.iter().map(String::as_str).filter(|node| *node != target));
-        nodes.extend(probe(plan, cx, Some(&others))?);
+    let is_primary = nodes.iter().all(|data| promotion.is_still_primary(data));
+    let others = Vec::from_iter(plan.all.iter().map(String::as_str).filter(|node| *node != target));
+    nodes.extend(probe_within(plan, cx, Some(&others), if is_primary { BRIEFLY } else { Duration::MAX })?);
+    // While a primary writes, the node that is read later has more.
+    if is_primary && !promotion.judge_rollback(&nodes).is_empty() {
+        nodes.retain(|data| data.node != target);
+        nodes.extend(probe(plan, cx, Some(&[target]))?);
     }
     Ok(DataComparison { findings: promotion.judge_rollback(&nodes), nodes, accepted: false })
 }

@@ -2,7 +2,7 @@
 
 use super::examine::examine;
 use crate::{Context, EngineResult, Halt};
-use hawiz_core::data::{Finding, Moment, Promotion};
+use hawiz_core::data::{Finding, Promotion};
 use hawiz_core::plan::DATA;
 use hawiz_core::records::event::Event;
 use hawiz_core::suggestion::Hint;
@@ -16,15 +16,13 @@ pub(crate) fn require(cx: &mut Context, target: &str, stated: Option<&[Finding]>
     let may_answer = |node: &&String| plan.lost_node() != Some(node) && !cx.nodes.unreachable.contains(*node);
     let nodes = Vec::from_iter(plan.all.iter().filter(may_answer).cloned());
     cx.nodes.greet_nodes(cx.run, &nodes)?;
-    let (earlier, was_begun) = (&cx.run.state.data.clone(), cx.run.state.has_tried_promotion(plan));
-    let (moment, record) = (Moment::BeforeRollback, &Default::default());
-    let mut comparison =
-        examine(&Promotion { plan, target, moment, record, earlier, is_source_active: false, was_begun }, cx)?;
+    let state = cx.run.state.clone();
+    let mut comparison = examine(&Promotion::of_rollback(plan, &state, target), cx)?;
     cx.run.stop_if_interrupted()?;
     comparison.findings.retain(|finding| !stated.unwrap_or_default().contains(finding));
     // The flag of a failover was not meant for its way back.
     let is_foreseen = stated.is_none() && !cx.run.position.undo_agreed;
-    let flag = cx.run.options.overrides.iter().find(|(id, _)| id == DATA && is_foreseen);
+    let flag = cx.run.options.overrides.iter().find(|(id, _)| comparison.is_overridden_by(id) && is_foreseen);
     match (comparison.refusals().next(), flag) {
         (None, _) => {}
         (Some(_), Some((_, reason))) => {

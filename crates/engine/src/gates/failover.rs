@@ -172,7 +172,7 @@ pub(crate) fn report_power_state(cx: &mut Context, stage: &Stage) -> EngineResul
     let cuts_power =
         |s: &&Step| matches!(&s.what, StepKind::Change(c) if c.kind.is_fence()) && fence.steps.contains(&s.instance);
     let offs: Vec<&Step> = stage.steps.iter().filter(cuts_power).collect();
-    let was_sent = |s: &&Step| cx.run.state.steps.get(&s.instance).is_some_and(|s| s.started_attempts() > 0);
+    let was_sent = |s: &&Step| cx.run.state.was_tried(s);
     if offs.is_empty() || offs.iter().any(was_sent) {
         return Ok(());
     }

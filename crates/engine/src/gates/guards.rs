@@ -177,8 +177,7 @@ impl GuardContext for Context<'_, '_> {
         command.wants.iter().all(|want| self.run.runtime_value(&want.key).is_some())
     }
     fn has_had_turn(&self, at: usize, step: &Step) -> bool {
-        self.run.is_finished(at, step)
-            || self.run.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0)
+        self.run.is_finished(at, step) || self.run.state.was_tried(step)
     }
     /// These looks are not recorded. Refusals are reported as messages.
     fn take_looks(&mut self, requests: Vec<LookRequest>) -> EngineResult<Vec<Option<LookResult>>> {

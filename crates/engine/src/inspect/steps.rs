@@ -31,7 +31,10 @@ impl<'a> Inspector<'a> {
         let is_named = |(id, _): &&(String, String)| *id == step.id || *id == step.instance;
         match self.overrides.iter().find(is_named).filter(|_| step.on_failure == OnFailure::Ask) {
             Some((_, reason)) => self.out.warned.push(format!("{text}; overridden: {}", self.masker.mask_all(reason))),
-            None => self.out.refused.push(text),
+            None => {
+                self.out.refusing_steps.insert(text.clone(), step.instance.clone());
+                self.out.refused.push(text)
+            }
         }
     }
 
@@ -87,6 +90,10 @@ impl<'a> Inspector<'a> {
             }
         }
         for step in &stage.steps {
+            if self.is_quick && self.is_left_to_the_run(step) {
+                self.out.undecided += 1;
+                continue;
+            }
             let before = (self.out.would, self.out.warned.len());
             self.step(step);
             if step.is_change() && (self.out.would, self.out.warned.len()) == before {

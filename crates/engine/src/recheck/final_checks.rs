@@ -224,8 +224,7 @@ fn is_ended_by_later_step(cx: &Context, stage: &Stage, done: &Look) -> bool {
     let (history, reversed) = (cx.run.history(), reversed_steps(cx.run.plan, &cx.run.state));
     let later =
         cx.run.plan.stages.iter().skip_while(|other| other.id != stage.id).skip(1).flat_map(|stage| &stage.steps);
-    let mut later =
-        later.filter(|step| cx.run.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0));
+    let mut later = later.filter(|step| cx.run.state.was_tried(step));
     let is_ended = |step: &Step| {
         reversed.contains(&step.instance) || history.is_handed_over(step) || history.probable_ender(step).is_some()
     };

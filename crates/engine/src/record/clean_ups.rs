@@ -57,7 +57,11 @@ pub(super) fn step_clean_ups(run: &Run, verdict: Verdict) -> Vec<PendingCleanUp>
     };
     let is_preparatory_check = |instance: &String| {
         let preparation = run.plan.stages.iter().filter(|stage| stage.phase == Some(Phase::Preparation));
-        preparation.flat_map(|stage| &stage.steps).any(|step| step.instance == *instance && !step.is_change())
+        let first = run.plan.steps().take_while(|step| !step.is_change());
+        preparation
+            .flat_map(|stage| &stage.steps)
+            .chain(first)
+            .any(|step| step.instance == *instance && !step.is_change())
     };
     let why = |instance: &String, step: &StepState| match &step.outcome {
         _ if matches!(step.undone, Some(Outcome::UndoFailed(_) | Outcome::Unknown(_))) => {
@@ -98,8 +102,8 @@ pub(super) fn step_clean_ups(run: &Run, verdict: Verdict) -> Vec<PendingCleanUp>
 /// Whether this run has done or passed the step that another one had left open.
 pub(super) fn settles(run: &Run, clean_up: &PendingCleanUp) -> bool {
     let CleanUpKind::Step(instance) = &clean_up.owes else { return false };
-    let (Some(step), Some(state)) = (run.plan.steps().find(|s| s.instance == *instance), run.state.steps.get(instance))
-    else {
+    let step = run.plan.steps().chain(run.plan.service_steps()).find(|step| step.instance == *instance);
+    let (Some(step), Some(state)) = (step, run.state.steps.get(instance)) else {
         return false;
     };
     match (&state.outcome, &state.undone) {

@@ -181,7 +181,9 @@ impl RecordKeeper {
                 from.into_iter().for_each(|from| record.activated(from));
             }
             // The run has checked at its end that the target is a standby.
-            (Procedure::Rejoin, Verdict::Completed | Verdict::Degraded) if plan.closing_standby().is_some() => {
+            (Procedure::Rejoin | Procedure::Clone, Verdict::Completed | Verdict::Degraded)
+                if plan.closing_standby().is_some() =>
+            {
                 record.deactivated(target);
                 record.clean_ups.retain(|clean_up| clean_up.node != target || clean_up.is_temporary);
             }

@@ -183,10 +183,10 @@ fn node_summaries(
             (Procedure::Deactivate, Verdict::Degraded, true) if plan.exclusive => {
                 format!("seen inactive; {DEGRADED}")
             }
-            (Procedure::Rejoin, Verdict::Completed, true) if plan.closing_standby().is_some() => {
+            (Procedure::Rejoin | Procedure::Clone, Verdict::Completed, true) if plan.closing_standby().is_some() => {
                 "a standby".to_string()
             }
-            (Procedure::Rejoin, Verdict::Degraded, true) if plan.closing_standby().is_some() => {
+            (Procedure::Rejoin | Procedure::Clone, Verdict::Degraded, true) if plan.closing_standby().is_some() => {
                 format!("a standby, but {DEGRADED}")
             }
             _ if steps.iter().any(|s| s.is_still_changed()) => changes_on_node(cx, &n.name),

@@ -51,7 +51,7 @@ impl<'p> History<'p, '_> {
         matches!(self.state.outcome(&step.instance), Some(Outcome::Done | Outcome::Already))
     }
     fn was_started(&self, step: &Step) -> bool {
-        self.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0)
+        self.state.was_tried(step)
     }
     fn has_begun(&self, step: &Step) -> bool {
         self.is_done(step) || self.was_started(step)

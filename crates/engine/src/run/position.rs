@@ -121,7 +121,7 @@ pub fn finished_checks<'p>(plan: &'p Plan, state: &RunState) -> Vec<&'p Step> {
 impl<'a> Run<'a> {
     /// Whether an earlier invocation has begun to activate the target.
     pub(crate) fn has_target_started(&self) -> bool {
-        let was_tried = |s: &Step| self.state.steps.get(&s.instance).is_some_and(|s| s.started_attempts() > 0);
+        let was_tried = |s: &Step| self.state.was_tried(s);
         let plan = self.plan;
         // The lost node is proven inactive when its power is off.
         if plan.lost_node().and_then(|n| plan.fence_of(n)).is_some_and(|f| !self.is_fenced(f)) {

@@ -58,10 +58,8 @@ impl<'p> History<'p, '_> {
 
     /// Whether the target has taken copied folders, and no start has succeeded there. What a failed one wrote is kept aside.
     pub(crate) fn has_only_failed_starts(&self) -> bool {
-        let is_tried_on_target = |step: &&Step| {
-            self.node_of(&step.place) == self.plan.target
-                && self.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0)
-        };
+        let is_tried_on_target =
+            |step: &&Step| self.node_of(&step.place) == self.plan.target && self.state.was_tried(step);
         let tried: Vec<&Step> = self.plan.steps().filter(is_tried_on_target).collect();
         let is = |step: &Step, kind: fn(&Operation) -> bool| matches!(&step.what, StepKind::Change(c) if kind(&c.kind));
         // A start that succeeded at first counts as failed too, if the service dies before the end of the run.

@@ -55,7 +55,7 @@ impl<'p> History<'p, '_> {
 
     /// Whether it is a check of the handover that no later change can have made false.
     pub(crate) fn is_last_wait(&self, step: &Step) -> bool {
-        let was_tried = |later: &Step| self.state.steps.get(&later.instance).is_some_and(|s| s.started_attempts() > 0);
+        let was_tried = |later: &Step| self.state.was_tried(later);
         self.phase_of(step) == Some(Phase::Handover) && !self.after(step).any(was_tried)
     }
 

@@ -22,9 +22,7 @@ pub(super) fn do_manual_step(cx: &mut Context, step: &Step, manual: &Manual, nod
         let result = cx.nodes.look_until(cx.run, step, node, done, LookPurpose::Before, Duration::ZERO)?;
         match result.answer {
             // It was shown in an earlier invocation and has been done since.
-            LookAnswer::Yes if cx.run.state.steps.get(&step.instance).is_some_and(|s| s.started_attempts() > 0) => {
-                ask = false
-            }
+            LookAnswer::Yes if cx.run.state.was_tried(step) => ask = false,
             LookAnswer::Yes => {
                 return Ok(StepEnd::of(match cx.nodes.store_captures(cx.run, step, &result.output)? {
                     Ok(()) => Outcome::Already,

@@ -35,7 +35,7 @@ pub fn has_moved(plan: &Plan, state: &RunState) -> bool {
     let has_begun = |step: &Step| {
         // Somebody else may have started it there.
         let is_found = step.exclusive && state.outcome(&step.instance) == Some(&Outcome::Already);
-        is_found || state.steps.get(&step.instance).is_some_and(|own| own.started_attempts() > 0)
+        is_found || state.was_tried(step)
     };
     !state.undoing && plan.steps().skip(plan.takeover_begins()).any(has_begun)
 }

@@ -169,7 +169,7 @@ fn keys(step: &Step, is_own: bool) -> BTreeMap<&'static str, Json> {
         // Noted elsewhere, as they are after planning.
         id: _, what: _, on: _, user: _, each: _, if_: _, if_not: _, when: _, done: _, verify: _, undo: _, stdin: _,
         // No decisions.
-        span: _, name: _, about: _, short: _, lag: _, probe: _, alarm: _, accept: _,
+        span: _, name: _, about: _, short: _, lag: _, probe: _, alarm: _, remedy: _, accept: _,
         within, every, deadline, retry, exits, on_failure, no_return, capture, true_on, role, same, tty, show, exclusive,
         early, temporary, parallel, chain, implied_by, prefer, reverses,
     } = step;

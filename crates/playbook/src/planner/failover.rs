@@ -32,7 +32,7 @@ impl RoleBindings {
 }
 
 /// Returns the nodes that can be `from` and `to`: those of the playbook's first group.
-fn candidate_nodes(pb: &Playbook, site: &Site) -> Vec<String> {
+pub fn candidate_nodes(pb: &Playbook, site: &Site) -> Vec<String> {
     let first = pb.groups.first().map(|g| g.as_str());
     let of_it = |n: &crate::site::Node| n.group.as_ref().map(|g| g.as_str()).or(first) == first;
     site.nodes.iter().filter(|(_, n)| of_it(n)).map(|(name, _)| name.value.clone()).collect()

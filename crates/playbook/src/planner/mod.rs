@@ -34,7 +34,7 @@ mod template;
 
 pub use context::PlanContext;
 use decisions::Decisions;
-pub use failover::{FailoverRequest, known_source, known_target};
+pub use failover::{FailoverRequest, candidate_nodes, known_source, known_target};
 use hawiz_core::plan::{plan_digest, stage_digest};
 pub use identity::identify;
 use node_set::NodeSet;
@@ -364,7 +364,10 @@ impl Planner<'_> {
                 _ => {}
             }
         }
-        let standby = self.standby_checks(&procedure, target.as_ref(), &all, &cast);
+        let mut standby = self.standby_checks(&procedure, target.as_ref(), &all, &cast);
+        if let Some([inactive, follows]) = self.proofs_after_clone(target.as_deref(), &all, &cast) {
+            (closing, standby) = (Some(inactive), vec![follows]);
+        }
         let wakes = procedure.activates() && !looking;
         let alive = match pb.procedure(Procedure::Alive).zip(target.as_deref()).filter(|_| exclusive && wakes) {
             // Also for attested nodes: a sign of life overrides an attestation.

@@ -47,6 +47,27 @@ impl Planner<'_> {
         nodes.into_iter().map(|node| self.proof(("standby", standby), node, all, cast)).collect()
     }
 
+    /// A shipped `clone` ends like `rejoin`, so that it ends the pending clean-up of its target. That changes no decision.
+    pub(super) fn proofs_after_clone(
+        &mut self,
+        target: Option<&str>,
+        all: &NodeSet,
+        cast: &RoleBindings,
+    ) -> Option<[plan::Proof; 2]> {
+        let pb = self.pb;
+        let target = target.filter(|_| {
+            self.req.procedure == Procedure::Clone && pb.has_shipped(Procedure::Clone) && pb.library.is_none()
+        })?;
+        let checks = [
+            ("inactive", pb.procedure(Procedure::Inactive)?),
+            ("standby", pb.standby().filter(|_| pb.own_standby().is_none())?),
+        ];
+        let decisions = std::mem::take(&mut self.out.plan_decisions);
+        let proofs = checks.map(|checks| self.proof(checks, target, all, cast));
+        self.out.plan_decisions = decisions;
+        Some(proofs)
+    }
+
     /// Compiles the checks of `alive` for a node. They run on the target of the failover, never on the node itself.
     pub(super) fn liveness_checks(&mut self, signs: &[Stage], node: &str, to: &str, all: &NodeSet) -> plan::Proof {
         let others = all.without([node]);

@@ -14,7 +14,7 @@ impl Planner<'_> {
     pub(super) fn stages(&mut self, proc: &str, stages: &[Stage], cast: &RoleBindings) -> Vec<plan::Stage> {
         let mut out = Vec::new();
         for stage in stages {
-            if stage.service || !self.conditions_hold(&stage.if_, &stage.if_not) {
+            if stage.service && proc != crate::playbook::ROLES || !self.conditions_hold(&stage.if_, &stage.if_not) {
                 continue;
             }
             match &stage.use_ {

@@ -92,8 +92,7 @@ impl FromToml for DrillKey {
 pub(super) fn own_procedure(raw: &mut RawPlaybook) {
     if let Some(DrillKey::Procedure(stages)) = raw.drill.value.take_if(|key| matches!(key, DrillKey::Procedure(_))) {
         let span = raw.drill.key.take().unwrap_or_default();
-        let place = raw.procedures.partition_point(|(name, _)| name.span.start < span.start);
-        raw.procedures.insert(place, (Located { value: "drill".into(), span }, stages));
+        raw.insert_procedure(Located { value: "drill".into(), span }, stages);
     }
 }
 

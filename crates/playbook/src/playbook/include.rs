@@ -131,6 +131,7 @@ pub(super) fn join(
 /// An older playbook may have a procedure called `include` or `drill`.
 fn own_procedure(raw: &mut RawPlaybook) {
     drill::own_procedure(raw);
+    super::menu::own_procedure(raw);
     if let Some(IncludeKey::Procedure(_)) = &raw.include.value {
         let Field { key, value } = std::mem::take(&mut raw.include);
         if let (Some(span), Some(IncludeKey::Procedure(stages))) = (key, value) {
@@ -302,6 +303,7 @@ impl JoinedFiles<'_, '_> {
             groups: if own.groups.given() { own.groups } else { before.groups },
             min_interval: if own.min_interval.given() { own.min_interval } else { before.min_interval },
             drill: drill::join(before.drill, own.drill),
+            menu: super::menu::join(before.menu, own.menu),
             env: all.union("variable", before.env, own.env, |_, _| false),
             inputs: all.union("input", before.inputs, own.inputs, take_new_default),
             node_vars: all.union("node variable", before.node_vars, own.node_vars, take_new_node_default),

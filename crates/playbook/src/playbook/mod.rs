@@ -11,6 +11,7 @@ mod inputs;
 mod kind;
 pub(crate) mod lint;
 mod mend;
+mod menu;
 pub mod names;
 mod nested;
 mod operation;
@@ -34,6 +35,7 @@ pub use drill::{Drill, Folders};
 pub use include::FindIncluded;
 pub use inputs::canonical;
 pub use kind::{Kind, kind};
+pub use menu::{MenuEntry, ROLES};
 pub use names::{SPECIAL_PROCEDURES, slug};
 pub use nested::{DEEPEST, MOST};
 pub use phrases::{GateDef, NamedList, Place};
@@ -83,6 +85,7 @@ pub struct Playbook {
     /// In order of first appearance. All stages of one procedure are together.
     pub procedures: OrderedTable<Vec<Stage>>,
     pub drill: Option<Drill>,
+    pub menu: OrderedTable<MenuEntry>,
     /// Parts that are allowed but probably mistakes.
     pub warnings: Vec<Problem>,
     /// The text of the file and of all included files, to find the place of a mistake in a script.
@@ -327,6 +330,8 @@ pub struct Step {
     pub probe: bool,
     /// The check of `status` must be true on each node.
     pub alarm: bool,
+    /// The procedure that helps if the check is false.
+    pub remedy: Option<Located<String>>,
     /// STAGE/STEP of the same procedure ([`hawiz_core::plan::Step::reverses`]).
     pub reverses: Vec<Located<String>>,
     /// The findings that the author accepts, each with the reason.
@@ -343,7 +348,7 @@ impl Step {
             deadline: None, retry: None, exits: None, on_failure: None, undo: None, no_return: None, capture: Vec::new(),
             true_on: None, role: None, same: Same::Nothing, stdin: None, tty: false, show: false, exclusive: None,
             early: None, temporary: false, parallel: Parallel::No, chain: false, implied_by: None, prefer: None, lag: false,
-            probe: false, alarm: false, reverses: Vec::new(), accept: Vec::new(),
+            probe: false, alarm: false, remedy: None, reverses: Vec::new(), accept: Vec::new(),
         }
     }
     /// Sets the user of all scripts that have none of their own.
@@ -390,6 +395,9 @@ impl Playbook {
         let file = r.file;
         let include::Joined { raw, sound, left_out, descriptions } = include::join(name, raw, &mut r, find, problems);
         let playbook = parse::playbook(raw, descriptions, &mut r);
+        if sound && !r.has_syntax_error() {
+            menu::check_names(&playbook, &left_out, &mut r);
+        }
         let warnings = std::mem::take(&mut r.warnings);
         let source = r.text.clone();
         let sound = r.finish(problems) && sound;

@@ -82,6 +82,7 @@ pub(crate) fn playbook(mut raw: RawPlaybook, descriptions: super::OrderedTable<S
         descriptions,
         procedures,
         drill: if let Some(super::drill::DrillKey::Table(drill)) = raw.drill.take() { Some(drill) } else { None },
+        menu: if let Some(super::menu::MenuKey::Table(entries)) = raw.menu.take() { entries } else { Vec::new() },
         warnings: Vec::new(),
         source: String::new(),
         whole: false,
@@ -193,12 +194,12 @@ fn stage(mut raw: RawStage, r: &mut Reader) -> Stage {
 
 /// The checks of the service run at any time and on their own, so they cannot depend on other steps.
 fn check_service_stage(at: &Range<usize>, raw: &RawStage, steps: &[Step], r: &mut Reader) {
-    if r.procedure != Procedure::Status
+    if r.procedure != Procedure::Status && r.procedure != super::ROLES
         || !raw.stage.given() && raw.use_.given()
         || raw.when.given()
         || raw.done.given()
     {
-        let hint = "it goes with a stage of `status` that has steps of its own, and no `when` or `done`";
+        let hint = "it goes with a stage of `status` or `roles` that has steps of its own, and no `when` or `done`";
         return r.error_with_hint(at, "`service = true` does not fit this stage", hint);
     }
     for step in steps {
@@ -353,6 +354,7 @@ fn step(mut raw: RawStep, r: &mut Reader) -> Step {
         lag: raw.lag.take().unwrap_or(false),
         probe: raw.probe.take().unwrap_or(false),
         alarm: raw.alarm.take().unwrap_or(false),
+        remedy: raw.remedy.take(),
         reverses: text_list(&mut raw.reverses).unwrap_or_default(),
         accept: super::accept::read(raw.accept.take().unwrap_or_default().0, r),
         span: raw.span,
@@ -406,6 +408,7 @@ fn check_key_combinations(kind: StepKeys, raw: &RawStep, r: &mut Reader) {
     };
     only("true-on", &raw.true_on.key, check, "`check` only");
     only("role", &raw.role.key, check, "`check` only");
+    only("remedy", &raw.remedy.key, check, "`check` only");
     only("same", &raw.same.key, check, "`check` only");
     only("done", &raw.done.key, !check, "`run` and `manual`; a `check` verifies itself");
     only("verify", &raw.verify.key, !check, "`run` and `manual`; a `check` verifies itself");

@@ -60,6 +60,17 @@ table! {
         /// See [A playbook of your own](drill.md#a-playbook-of-your-own).
         /// Type: table, none
         "drill" drill: super::drill::DrillKey,
+        /// The procedures that the wizard offers, each with its label. See [The menu](wizard.md#the-menu).
+        /// Type: PROC = text or table
+        "menu" menu: super::menu::MenuKey,
+    }
+}
+
+impl RawPlaybook {
+    /// For a procedure that has the name of a key. It keeps its place among the others.
+    pub(super) fn insert_procedure(&mut self, name: Located<String>, stages: List<Stage>) {
+        let place = self.procedures.partition_point(|(other, _)| other.span.start < name.span.start);
+        self.procedures.insert(place, (name, stages));
     }
 }
 
@@ -222,6 +233,7 @@ table! {
         /// Type: `open`, `ask`, `type`, `type TEXT`
         "gate" gate: Located<String>,
         /// In `status`: whether its checks are those that a client would make. See [The service](#the-service).
+        /// In [`roles`](wizard.md#roles): whether a node with this role serves clients.
         /// Type: bool, false
         "service" service: Located<bool>,
         /// In `failover`: the stage runs while the source serves, or between its stop and the start of the target. See
@@ -378,7 +390,8 @@ table! {
         /// Type: bool; true for `ip-add`, `mount`, `resource`, `own`, `folder-take`, `drbd-primary`
         "exclusive" exclusive: bool,
         /// For a check: whether it is also a [preflight check](#preflight-checks-of-a-failover). For a change only
-        /// `false` is allowed: its guard is not checked before the run.
+        /// `false` is allowed: its guard is not checked before the run. In `setup`, a check with `false` waits for the
+        /// set-up of the earlier nodes.
         /// Type: bool; false for `ip-free` and `ip-present`
         "early" early: Early,
         /// The change lasts only for the run, such as a silenced alert, see [Temporary changes](#temporary-changes).
@@ -414,6 +427,9 @@ table! {
         /// `hawiz status` puts its output into the headline, and ends with 4.
         /// Type: bool, false
         "alarm" alarm: bool,
+        /// The procedure that `status` and the wizard recommend if the check is false. See [Remedies](wizard.md#remedies).
+        /// Type: PROC, none
+        "remedy" remedy: Located<String>,
         /// Earlier steps of this or another procedure of the run, on the same node, whose effect ends with this step,
         /// such as a service that is stopped for a while, or a copy that is no longer needed. hawiz then does not
         /// expect their effect at the end of the run or in a resume. You do not need it if this command is the undo of

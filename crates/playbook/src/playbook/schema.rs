@@ -3,6 +3,7 @@
 //! Invariant: the schema accepts everything that the reader accepts. It does not check whether names exist.
 
 use super::drill::{DrillKey, Folders, RawDrill, RawFolderScript};
+use super::menu::{MenuEntry, MenuKey, RawMenuEntry};
 use super::raw::{IncludeKey, IncludedFile, RawIncluded, RawStage, RawStep, RawVerify};
 use super::reader::{DurationText, FormatVersion, IntervalText, List, ScalarText, TomlMap, ValueOrList};
 use super::table_macro::{any_of, map_of};
@@ -55,6 +56,8 @@ inline! {
         any_of(vec![g.subschema_for::<ValueOrList<IncludedFile>>(), g.subschema_for::<List<Stage>>()])
     };
     [] DrillKey, g => any_of(vec![g.subschema_for::<RawDrill>(), g.subschema_for::<List<Stage>>()]);
+    [] MenuKey, g => any_of(vec![g.subschema_for::<TomlMap<MenuEntry>>(), g.subschema_for::<List<Stage>>()]);
+    [] MenuEntry, g => any_of(vec![json_schema!({ "type": "string" }), g.subschema_for::<RawMenuEntry>()]);
     [] Folders, g => any_of(vec![g.subschema_for::<ValueOrList<String>>(), g.subschema_for::<RawFolderScript>()]);
     [] RawVerify, g => any_of(vec![g.subschema_for::<LookDef>(), single_key_table("none", json_schema!({ "type": "string" }))]);
     [] Early, g => json_schema!({ "enum": [true, false, "only"] });

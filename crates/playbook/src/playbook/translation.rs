@@ -16,6 +16,8 @@ pub struct Translation {
     pub about: Option<Located<String>>,
     /// Prompts, by input.
     pub inputs: OrderedTable<Located<String>>,
+    /// Labels, by procedure.
+    pub menu: OrderedTable<Located<String>>,
     /// `PROC/STAGE`
     pub stages: OrderedTable<StageTexts>,
     /// `PROC/STAGE/STEP`
@@ -47,6 +49,8 @@ table! {
         "about" about: Located<String>,
         /// Prompts, by input.
         "inputs" inputs: TomlMap<Located<String>>,
+        /// The labels of the menu, by procedure.
+        "menu" menu: TomlMap<Located<String>>,
         /// `PROCEDURE/STAGE`: the title, or `{ stage, about }`.
         "stages" stages: TomlMap<TitleOrTexts>,
         /// `PROCEDURE/STAGE/STEP`: the texts of the step.
@@ -99,6 +103,7 @@ impl Translation {
     /// Adds the translation of an included playbook. Own texts take precedence.
     pub fn add_included(&mut self, included: Translation) {
         self.inputs.extend(included.inputs);
+        self.menu.extend(included.menu);
         self.stages.extend(included.stages);
         self.steps.extend(included.steps);
     }
@@ -125,6 +130,7 @@ impl Translation {
                 title: raw.title.take(),
                 about: raw.about.take(),
                 inputs: raw.inputs.take().unwrap_or_default().0,
+                menu: raw.menu.take().unwrap_or_default().0,
                 stages: stages.into_iter().map(|(id, w)| (id, of_stage(w.0))).collect(),
                 steps: steps.into_iter().map(|(id, w)| (id, words(w))).collect(),
             }

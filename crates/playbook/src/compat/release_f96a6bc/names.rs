@@ -9,7 +9,7 @@ use std::ops::Range;
 
 const ROUTE: &str = "route";
 const ROUTER: &str = "router";
-const NEW_PROCEDURES: [&str; 3] = ["adopt", "setup-server", "uninstall"];
+const NEW_PROCEDURES: [&str; 4] = ["adopt", "roles", "setup-server", "uninstall"];
 /// What `route` is called in a playbook that has a `route` of its own.
 const OTHER_NAME: &str = "client_route";
 

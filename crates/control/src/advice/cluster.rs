@@ -1,0 +1,53 @@
+//! The candidates for a system in which several nodes may be active. Its playbook names the remedies and the set-up.
+
+use super::{Advice, CORRECT, ranked};
+use crate::Situation;
+use crate::state::SystemState;
+use hawiz_core::plan::{Procedure, Reach};
+
+impl Situation {
+    pub(super) fn restore_cluster(&self) -> Vec<Advice> {
+        let (state, silent, mut all) = (self.state().0, self.silent(), Vec::new());
+        for lost in silent.iter().take(1).filter(|_| self.has_procedure(Procedure::Failover)) {
+            let ways =
+                self.targets(lost).into_iter().map(|to| self.fail_over(&format!("If {lost} is lost"), lost, to, true));
+            // The cluster has usually moved the service by itself.
+            let is_down = self.serves() == Some(Reach::No);
+            all.extend(ways.min_by_key(|way| way.refusal().is_some()).map(|way| way.recommended_if(is_down)));
+        }
+        for node in self.cluster.iter().filter(|node| !node.is_silent) {
+            let Some(remedy) = node.remedy.clone() else { continue };
+            let purpose = self
+                .labels
+                .get(&remedy)
+                .map_or(format!("Repair {}", node.name), |label| format!("{label} ({})", node.name));
+            all.extend(self.with_remedies(self.candidate(purpose, self.command(remedy, &node.name))));
+        }
+        all.extend(self.steps_of_setup());
+        match &silent[..] {
+            [] if all.is_empty() && matches!(state, SystemState::Ok | SystemState::PeerUnknown) => all,
+            [] => ranked(all, CORRECT),
+            _ if state == SystemState::Ok => Vec::new(),
+            nodes => ranked(all, format!("Bring {} back", nodes.join(" and "))),
+        }
+    }
+
+    /// Those that are not in effect, up to the first blocked one. A site that is down looks like a new one, so none is recommended.
+    fn steps_of_setup(&self) -> Vec<Advice> {
+        let may_be_new =
+            self.serving_members().is_empty() && self.silent().is_empty() && self.serves() != Some(Reach::Yes);
+        let Some(first) = self.cluster.first().filter(|_| may_be_new && self.state().0 != SystemState::Ok) else {
+            return Vec::new();
+        };
+        let mut all: Vec<Advice> = Vec::new();
+        for procedure in &self.setup_order {
+            let command = self.command(procedure.clone(), &first.name);
+            let is_done = self.verdicts.get(&command).is_some_and(|verdict| verdict.changes_nothing);
+            if !is_done && all.last().is_none_or(|last| last.refusal().is_none()) {
+                let label = self.labels.get(procedure).map_or(procedure.as_str(), String::as_str);
+                all.push(self.candidate(format!("{label}, if the site is new"), command).recommended_if(false));
+            }
+        }
+        all
+    }
+}

@@ -1,0 +1,82 @@
+//! The candidates that finish pending clean-ups, and make each other node a standby of the active one.
+
+use super::{Advice, CORRECT, Rank, ranked, wait};
+use crate::Situation;
+use crate::situation::{Node, Role};
+use hawiz_core::plan::Procedure;
+use hawiz_core::records::system_record::CleanUpKind;
+use hawiz_core::suggestion::SuggestedCommand as Command;
+
+impl Situation {
+    pub(super) fn restore_redundancy(&self) -> Vec<Advice> {
+        let (clean_ups, silent) = (&self.work.clean_ups, self.silent());
+        let is_owed = |node: &str| clean_ups.iter().any(|it| it.node == node && it.owes == CleanUpKind::Deactivation);
+        // `settle` does the same.
+        let is_settled = |advice: &Advice| matches!(&advice.command, Command::Run { procedure: Procedure::Rejoin, node, .. } if is_owed(node));
+        let mut all = Vec::new();
+        if clean_ups.iter().any(|clean_up| self.rejoins_before(clean_up).is_none()) {
+            let is_away = clean_ups.iter().all(|clean_up| silent.contains(&clean_up.node.as_str()));
+            let settle = self.candidate(if is_away { "When the node is back" } else { "Finish it" }, Command::Settle);
+            let is_hindered =
+                clean_ups.iter().any(|it| is_owed(&it.node) && self.is_replicated && self.has_obstacle(&it.node));
+            all.extend(self.with_remedies(settle).into_iter().map(|way| way.recommended_if(!is_hindered)));
+        }
+        all.extend(self.advice_for_standbys().into_iter().filter(|advice| !is_settled(advice)));
+        if all.is_empty() || all.iter().any(|advice| advice.rank == Rank::Wait) {
+            all.sort_by_key(|advice| advice.rank.clone().min(Rank::Possible));
+            return all;
+        }
+        let mut all = ranked(all, CORRECT);
+        // These candidates may only lack the active node.
+        all.retain(|advice| self.active_node().is_some() || matches!(advice.rank, Rank::Recommended | Rank::Possible));
+        all
+    }
+
+    pub fn advice_for_standbys(&self) -> Vec<Advice> {
+        self.nodes.iter().filter(|_| self.holders().len() == 1).flat_map(|node| self.restore_standby(node)).collect()
+    }
+
+    pub(super) fn stop_stray(&self, node: &Node) -> Command {
+        match node.role {
+            Role::Stray { follows: true } if self.has_procedure(Procedure::Setup) => {
+                self.command(Procedure::Setup, &node.name)
+            }
+            _ => self.command(Procedure::Deactivate, &node.name),
+        }
+    }
+
+    fn restore_standby(&self, node: &Node) -> Vec<Advice> {
+        let (name, has_setup) = (&node.name, self.has_procedure(Procedure::Setup));
+        let set_up = || self.candidate(format!("Set up {name}"), self.command(Procedure::Setup, name));
+        let make = |procedure: Procedure| {
+            let ways =
+                self.with_remedies(self.candidate(format!("Make {name} a standby"), self.command(procedure, name)));
+            Vec::from_iter(ways.into_iter().map(|way| way.recommended_if(!node.has_obstacle)))
+        };
+        match (&node.role, &node.lag) {
+            (Role::Stray { follows: true }, _) if has_setup => vec![set_up()],
+            (Role::Stray { follows: true }, _) => make(Procedure::Rejoin),
+            (Role::Stray { follows: false }, _) => {
+                vec![self.candidate(format!("Stop it on {name}"), self.stop_stray(node))]
+            }
+            (Role::NoStandby { procedure }, _) if node.is_new && has_setup => {
+                [vec![set_up()], make(procedure.clone())].concat()
+            }
+            (Role::NoStandby { procedure }, _) => {
+                let mut ways = make(procedure.clone());
+                // A playbook may have `clone` without naming it as a remedy.
+                let is_blocked = ways[0].refusal().is_some();
+                ways.extend(self.new_copy(name).filter(|_| is_blocked).map(|copy| copy.recommended_if(false)));
+                ways
+            }
+            (_, Some(lag)) if lag.exceeds_rpo => vec![wait(format!("Let {name} catch up"))],
+            (_, Some(lag)) if lag.problem.is_some() && !self.state().0.is_outage() => vec![wait(CORRECT)],
+            _ => Vec::new(),
+        }
+    }
+
+    pub(crate) fn new_copy(&self, node: &str) -> Option<Advice> {
+        let copy = || self.candidate(format!("If {node} needs a new copy"), self.command(Procedure::Clone, node));
+        self.has_procedure(Procedure::Clone).then(copy)
+    }
+}

@@ -1,0 +1,172 @@
+//! The candidates that restore or move the service: each way to each node, ranked by the data that it keeps.
+
+use super::{Advice, CORRECT, Rank, ranked, wait};
+use crate::Situation;
+use crate::situation::Role;
+use crate::state::SystemState;
+use hawiz_core::data::{self, LinkState, Relation};
+use hawiz_core::plan::Reach;
+
+/// More nodes are not examined as targets.
+const MAX_TARGETS: usize = 5;
+
+impl Situation {
+    pub(super) fn restore_service(&self) -> Vec<Advice> {
+        if self.apart.is_some() {
+            return Situation { apart: None, ..self.clone() }.candidates();
+        }
+        if !self.is_exclusive() {
+            return self.restore_cluster();
+        }
+        match (self.state().0, self.node_with_newest_data()) {
+            (SystemState::ServiceUnknown | SystemState::CheckFailed, _) => vec![wait(CORRECT)],
+            (SystemState::UnfinishedRun | SystemState::PeerUnknown, Some(node)) if self.work.run.is_some() => {
+                vec![self.activate(format!("Keep {node}"), node)]
+            }
+            (state, _) if state < SystemState::Unknown => Vec::new(),
+            (SystemState::Unknown, None) => Vec::new(),
+            (_, None) => {
+                let mut nodes = self.inactive();
+                // A node that was deactivated is no standby, and needs no promotion.
+                nodes.sort_by_key(|node| self.standbys().contains(node));
+                let activate = |node| self.activate(format!("Make {node} active"), node);
+                ranked(nodes.into_iter().take(MAX_TARGETS).map(activate).collect(), CORRECT)
+            }
+            (_, Some(node)) if self.unknown().contains(&node) => self.replace(node),
+            (_, Some(node)) => self.repair_or_leave(node),
+        }
+    }
+
+    /// The node that has the service, or had it last.
+    pub(crate) fn node_with_newest_data(&self) -> Option<&str> {
+        let recorded = self.record.as_ref().and_then(|record| record.last_active());
+        let down = self.with_role(|role| matches!(role, Role::NoStandby { .. }));
+        let likely = match (&self.unknown()[..], &down[..]) {
+            ([only], _) => Some(*only),
+            ([], [only]) if self.has_successor() => Some(*only),
+            _ => None,
+        };
+        self.only_holder().or(recorded.filter(|node| self.node(node).is_some())).or(likely)
+    }
+
+    fn repair_or_leave(&self, node: &str) -> Vec<Advice> {
+        let is_whole = self.active_node().is_some();
+        let purpose = match self.only_holder() {
+            Some(_) if is_whole => "If its address or route is gone".into(),
+            Some(_) => "Start what is missing".into(),
+            None if !self.unknown().is_empty() => "Unless another node has taken over and has newer data".into(),
+            None if self.last_active().is_some() => "Make it active again".into(),
+            None => format!("Make {node} active"),
+        };
+        let repair = self.activate(purpose, node).recommended_if(!self.has_obstacle(node));
+        let purpose = match repair.rank {
+            _ if is_whole => format!("If {node} cannot be repaired"),
+            Rank::Recommended => format!("If {node} does not start"),
+            _ => format!("Go on without {node}"),
+        };
+        let mut all = if self.lacks_nothing { Vec::new() } else { self.with_remedies(repair) };
+        if !self.awaits_its_address() {
+            // A server that runs may only be overloaded.
+            all.extend(self.ways_from(node, &purpose).into_iter().map(|way| way.recommended_if(!is_whole)));
+        }
+        ranked(
+            all,
+            if self.lacks_nothing {
+                format!("Find out why {node} does not serve, correct that")
+            } else {
+                CORRECT.into()
+            },
+        )
+    }
+
+    fn replace(&self, lost: &str) -> Vec<Advice> {
+        // Clients would lose a service that works.
+        if self.serves() == Some(Reach::Yes) || self.targets(lost).is_empty() {
+            return Vec::new();
+        }
+        let mut all = self.ways_from(lost, &format!("If {lost} is lost"));
+        // The proof would refuse a stray part, except on the target.
+        let strays =
+            self.nodes.iter().filter(|node| matches!(node.role, Role::Stray { .. }) && !self.has_writable_successor());
+        all.splice(0..0, strays.map(|node| self.candidate(format!("If {lost} is lost, first"), self.stop_stray(node))));
+        let is_down = !self.answers_in_part && !self.has_obstacle(lost);
+        let all = all.into_iter().map(|way| way.recommended_if(is_down)).collect();
+        ranked(all, format!("Bring {lost} back, which has the newest data"))
+    }
+
+    /// The nodes that could take over, the most promising one first.
+    pub(super) fn targets(&self, source: &str) -> Vec<&str> {
+        let members = self.cluster.iter().filter(|node| !node.is_silent).map(|node| node.name.as_str());
+        let mut all = Vec::from_iter(self.inactive().into_iter().chain(self.strays()).chain(members));
+        all.retain(|node| *node != source);
+        all.sort_by_key(|node| {
+            (self.has_obstacle(node), !self.has_followed(node), self.best_standby.as_deref() != Some(node))
+        });
+        all.truncate(MAX_TARGETS);
+        all
+    }
+
+    /// The first way to another node that can be recommended. Without one, the best way to each.
+    fn ways_from(&self, source: &str, purpose: &str) -> Vec<Advice> {
+        let (is_lost, mut all) = (self.unknown().contains(&source), Vec::new());
+        for target in self.targets(source) {
+            let mut ways = vec![self.fail_over(purpose, source, target, is_lost)];
+            if self.holders().is_empty() {
+                let purpose = if is_lost { format!("To give up what only {source} has") } else { purpose.into() };
+                let has_handover = is_lost || self.is_replicated && self.has_followed(target);
+                ways.insert(usize::from(has_handover), self.activate(purpose, target).recommended_if(!is_lost));
+            }
+            let way = ways.swap_remove(ways.iter().position(|way| way.refusal().is_none()).unwrap_or(0));
+            let is_safe = self.keeps_data(&way, source, target) && !self.has_obstacle(target);
+            let ways = Vec::from_iter(self.with_remedies(way).into_iter().map(|way| way.recommended_if(is_safe)));
+            if ways[0].rank == Rank::Recommended {
+                return ways;
+            }
+            all.extend(ways);
+        }
+        all
+    }
+
+    /// Whether at most the writes of the last moments are lost.
+    fn keeps_data(&self, way: &Advice, source: &str, target: &str) -> bool {
+        let verdict = self.verdicts.get(&way.command);
+        let position = |node| self.data_of(node).map(|data| &data.position);
+        let stated = verdict.and_then(|verdict| verdict.loss.as_ref()?.relation);
+        match stated.or(position(target).zip(position(source)).map(|(kept, other)| kept.relation_to(other))) {
+            Some(relation) if relation.has_all() => true,
+            // Without a stated loss, the handover brings the rest.
+            Some(relation) if relation != Relation::Unknown && stated.is_some() => false,
+            // Nothing tells where such a system has its data.
+            _ if !self.is_replicated => !self.inactive().contains(&source),
+            _ => self.has_followed(target),
+        }
+    }
+
+    /// Whether a node has received the data until the active node failed. That failure itself only breaks the connection.
+    fn has_followed(&self, node: &str) -> bool {
+        let data = self.data_of(node);
+        let link = data.and_then(|data| data.link.as_ref()).map(|link| link.state);
+        let is_standby = match self.node(node).map(|node| &node.role) {
+            Some(Role::NoStandby { .. }) => data.is_some_and(data::NodeData::is_standby_of_known_age),
+            _ => true,
+        };
+        is_standby && matches!(link, None | Some(LinkState::Up | LinkState::Down | LinkState::Unreachable))
+    }
+
+    /// A planned failover to the first node that can take over.
+    pub fn planned_failover(&self) -> Option<Advice> {
+        let source = self.active_node().or(self.serving_members().first().copied())?;
+        let ways = self.targets(source).into_iter().map(|target| self.planned_failover_between(source, target));
+        ways.min_by_key(|way| way.refusal().is_some())
+    }
+
+    pub(crate) fn planned_failover_between(&self, source: &str, target: &str) -> Advice {
+        self.fail_over("Move the service", source, target, false)
+    }
+
+    /// Whether the only node that could take over is a standby that takes writes.
+    pub(crate) fn has_writable_successor(&self) -> bool {
+        let standbys = data::writable_standbys(&self.data, self.last_active());
+        standbys.len() == 1 && standbys == self.strays()
+    }
+}

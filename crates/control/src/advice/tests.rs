@@ -1,0 +1,147 @@
+//! The advice for each situation, as a table.
+
+use super::*;
+use crate::precheck::Verdict;
+use crate::situation::{HeldLock, Node, OwnRun, Role, WaysOn};
+use hawiz_core::data::{Finding, NodeData, Relation};
+use hawiz_core::plan::Reach;
+use hawiz_core::plan::{LookAnswer, ServiceAnswer};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord};
+
+/// The roles of `a` and `b` as letters, then words for the rest. The record names `a`.
+pub(crate) fn situation(text: &str) -> Situation {
+    let (roles, words) = text.split_at(2);
+    let node = |(name, role): (&str, char)| Node {
+        name: name.into(),
+        is_silent: role == '?',
+        role: match role {
+            'A' => Role::Active,
+            'P' => Role::PartlyActive { lacks_only_addresses: false },
+            'S' => Role::Standby,
+            'N' => Role::NoStandby { procedure: Procedure::Rejoin },
+            'W' => Role::Stray { follows: true },
+            '-' => Role::Inactive,
+            _ => Role::Unknown,
+        },
+        ..Node::default()
+    };
+    let record =
+        |node: &str| Some(SystemRecord { active: Some(node.into()), since: "T".into(), ..SystemRecord::new("s") });
+    let mut it = Situation {
+        nodes: ["a", "b"].into_iter().zip(roles.chars()).map(node).collect(),
+        is_replicated: roles.contains(['S', 'N', 'W']),
+        procedures: vec![Procedure::Activate],
+        record: record("a"),
+        ..Situation::default()
+    };
+    let run = |ways_on, holder| Some(OwnRun { id: "R".into(), ways_on, holder, ..OwnRun::default() });
+    let clean_up = PendingCleanUp {
+        node: "b".into(),
+        owes: CleanUpKind::Deactivation,
+        run: "R".into(),
+        why: String::new(),
+        is_temporary: false,
+    };
+    for word in words.split_whitespace() {
+        match word {
+            "run" => it.work.run = run(WaysOn::Both, None),
+            "no-undo" => it.work.run = run(WaysOn::Resume, None),
+            "undone" => it.work.run = run(WaysOn::NewRun, None),
+            "working" => it.work.run = run(WaysOn::Both, Some("root".into())),
+            "locked" => it.work.locks.push(HeldLock { node: "b".into(), ..HeldLock::default() }),
+            "booting" => {
+                it.work.locks.push(HeldLock { node: "a".into(), is_of_boot_guard: true, ..HeldLock::default() })
+            }
+            "promoted" => it.work.run.as_mut().expect("it has a run").has_begun_promotion = true,
+            "refused-b" => it.work.run.as_mut().expect("it has a run").refused_source = Some("b".into()),
+            "of-setup" => it.work.run.as_mut().expect("it has a run").is_setup = true,
+            "own-lock" => it.work.locks.push(HeldLock { node: "b".into(), is_own: true, ..HeldLock::default() }),
+            "to-a" => it.work.run.as_mut().expect("it has a run").moves_to = Some("a".into()),
+            "stopped" => it.work.stopped = Some(("R".into(), "b".into())),
+            "debt" => it.work.clean_ups.push(clean_up.clone()),
+            "down" => it.service = Some(ServiceAnswer { reach: Reach::No, evidence: String::new() }),
+            "whole" => it.lacks_nothing = true,
+            "unreadable" => it.is_unreadable = true,
+            "conflict" => it.has_conflict = true,
+            "full" => (it.alarms, it.nodes[0].has_obstacle) = (vec!["/srv on a is full".into()], true),
+            "in-part" => it.answers_in_part = true,
+            "stopped-link" => it.data.push(NodeData::read("b", "role standby\nlink stopped")),
+            "of-rejoin" => it.work.run.as_mut().expect("it has a run").makes_standby = Some("b".into()),
+            "no-start" => _ = it.verdicts.insert(Command::activate("a"), Verdict::refused(String::new())),
+            "no-takeover" => {
+                _ = it.verdicts.insert(Command::failover(Some("a"), None, true), Verdict::refused(String::new()))
+            }
+            "lossy" => {
+                let loss = Some(Finding { relation: Some(Relation::Behind), ..Finding::stated("a", String::new()) });
+                it.verdicts.insert(Command::failover(Some("a"), None, false), Verdict { loss, ..Verdict::default() });
+            }
+            "finding" => it.has_findings = true,
+            "clone" => it.procedures.push(Procedure::Clone),
+            "setup" => it.procedures.push(Procedure::Setup),
+            "begun" => it.record = Some(SystemRecord::new("s")),
+            "new" => it.record = None,
+            "last-b" => it.record = record("b"),
+            "check-false" => (it.checks, it.nodes) = (Some(LookAnswer::No), Vec::new()),
+            _ => panic!("{word}"),
+        }
+    }
+    it
+}
+
+#[test]
+fn each_situation_has_its_state_its_exit_code_and_its_commands() {
+    use SystemState::*;
+    for (text, state, exit, commands) in [
+        ("A-", Ok, 0, ""),
+        ("AS new", Ok, 0, ""),
+        ("-A", Ok, 0, "activate --on b"),
+        ("NA", StandbyMissing, 4, "run rejoin --on a"),
+        ("NA debt", PendingCleanUp, 4, "run rejoin --on a"),
+        ("SA debt", PendingCleanUp, 4, "settle"),
+        ("A- debt", PendingCleanUp, 4, "settle"),
+        ("A- run", UnfinishedRun, 4, "resume R; rollback R"),
+        ("A- working", RunInProgress, 4, "show --follow R"),
+        ("AN", StandbyMissing, 4, "run rejoin --on b"),
+        ("AN clone", StandbyMissing, 4, "run rejoin --on b"),
+        ("AN clone debt", PendingCleanUp, 4, "settle"),
+        ("AN conflict new", StandbyMissing, 4, "status"),
+        ("?W", Unknown, 7, "deactivate --on b; failover --from a --unplanned; nodes"),
+        ("AW", StandbyMissing, 4, "run rejoin --on b"),
+        ("A- unreadable", PeerUnknown, 7, "nodes"),
+        ("A? debt", PeerUnknown, 7, "nodes; settle"),
+        ("A? down", NoService, 7, "activate --on a --attest b; nodes"),
+        ("AS down whole", NoService, 4, "status; failover --from a"),
+        ("-- check-false", CheckFailed, 4, "status"),
+        ("?-", Unknown, 7, "failover --from a --unplanned; nodes"),
+        ("?S new", Unknown, 7, "failover --from a --unplanned; nodes"),
+        ("?- last-b", Unknown, 7, "activate --on b --attest a; nodes"),
+        ("??", Unknown, 7, "nodes"),
+        ("P- run", PartlyActive, 4, "resume R; rollback R"),
+        ("PS", PartlyActive, 4, "activate --on a; failover --from a"),
+        ("--", NoActiveNode, 4, "activate --on a; activate --on b"),
+        ("-- new", NoActiveNode, 4, "activate --on a; activate --on b"),
+        ("SN new", NoActiveNode, 4, "activate --on b; failover --from b"),
+        ("-- no-undo", NoActiveNode, 4, "resume R"),
+        ("NS run promoted refused-b", NoActiveNode, 4, "activate --on b; resume R; rollback R"),
+        ("SN run refused-b", NoActiveNode, 4, "rollback R; resume R"),
+        ("?S no-undo to-a own-lock", Unknown, 7, "unlock b --reason TEXT; nodes"),
+        ("-- undone", NoActiveNode, 4, "activate --on a; activate --on b"),
+        ("-- locked", NoActiveNode, 4, "unlock b --reason TEXT"),
+        ("-- stopped", NoActiveNode, 4, "resume R --from b; activate --on a; activate --on b"),
+        ("PS full", PartlyActive, 4, "failover --from a; activate --on a"),
+        ("PS full lossy", PartlyActive, 4, "status; activate --on a; failover --from a"),
+        ("NS no-start", NoActiveNode, 4, "failover --from a"),
+        ("?S in-part", Unknown, 7, "status; failover --from a --unplanned; nodes"),
+        ("?S stopped-link", Unknown, 7, "status; failover --from a --unplanned; nodes"),
+        ("?N no-takeover", Unknown, 7, "status; activate --on b --attest a; nodes"),
+        ("NN run of-rejoin", NoActiveNode, 4, "activate --on a; activate --on b; rollback R"),
+        ("AS full", CheckFailed, 4, "status"),
+        ("AN full", CheckFailed, 4, "status; run rejoin --on b"),
+        ("AA conflict", SplitBrain, 4, "status"),
+        ("AA working", SplitBrain, 4, "deactivate --on b; deactivate --on a"),
+    ] {
+        let it = situation(text);
+        let found: Vec<_> = it.advice().iter().map(|a| a.command.to_string().replace("hawiz ", "")).collect();
+        assert_eq!((it.state().0, it.state().1.code(), found.join("; ")), (state, exit, commands.into()), "{text}");
+    }
+}

@@ -1,0 +1,63 @@
+//! Reads the role of each node, if several nodes may be active. Each stage of the procedure `roles` is one role.
+//!
+//! Invariant: only looks are sent.
+
+use crate::{Nodes, Plans};
+use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Procedure};
+use hawiz_core::records::event::LookTaken;
+use hawiz_engine::inspect::{Inspection, inspect_quickly};
+use hawiz_playbook::playbook::ROLES;
+
+#[derive(Clone, Debug, Default)]
+pub struct ClusterNode {
+    pub name: String,
+    /// The id and the title of the first stage whose checks are true.
+    pub role: Option<(String, String)>,
+    pub serves: bool,
+    pub is_silent: bool,
+    /// Why it is silent or has no role.
+    pub evidence: String,
+    /// That of its first check that is not true.
+    pub remedy: Option<Procedure>,
+}
+
+/// `seen`: the inspection of `status`, which is `plan`.
+pub(crate) fn read(plan: &Plan, seen: &Inspection, files: &dyn Plans, nodes: &mut Nodes) -> Vec<ClusterNode> {
+    let read_one = |name: &String| {
+        let mut node = role_of(name, seen, files, nodes).unwrap_or_default();
+        let mut faults = seen.looks.iter().filter(|look| look.node == *name && look.answer == LookAnswer::No);
+        node.remedy = node.remedy.or_else(|| faults.find_map(|look| remedy_of(look, plan, files)));
+        if let Some(why) = seen.unreachable.get(name) {
+            (node.is_silent, node.evidence) = (true, format!("cannot be reached: {why}"));
+        }
+        ClusterNode { name: name.clone(), ..node }
+    };
+    plan.all.iter().map(read_one).collect()
+}
+
+fn remedy_of(look: &LookTaken, plan: &Plan, files: &dyn Plans) -> Option<Procedure> {
+    let step = plan.steps().find(|step| step.instance == look.step && look.purpose == LookPurpose::Check)?;
+    files.playbook().remedy_of(&step.id)
+}
+
+fn role_of(name: &str, seen: &Inspection, files: &dyn Plans, nodes: &mut Nodes) -> Option<ClusterNode> {
+    let (declared, mut node) = (files.playbook().roles()?, ClusterNode::default());
+    let mut plan = files.plan(ROLES.into(), Some(name.into())).ok()?;
+    for stage in std::mem::take(&mut plan.stages) {
+        let role = (stage.id.clone(), stage.title.clone());
+        plan.stages = vec![stage];
+        let found = inspect_quickly(&plan, seen, nodes.client, nodes.masker.clone());
+        if !found.verdicts.is_empty() && found.verdicts.iter().all(|answer| *answer == LookAnswer::Yes) {
+            let serves =
+                declared.iter().any(|stage| stage.service && stage.ident().as_deref() == role.0.rsplit('/').next());
+            return Some(ClusterNode { role: Some(role), serves, ..ClusterNode::default() });
+        }
+        if let Some(look) = found.looks.iter().rfind(|look| look.answer != LookAnswer::Yes) {
+            let printed = if look.evidence.is_empty() { String::new() } else { format!(": {}", look.evidence) };
+            let is_false = look.answer == LookAnswer::No;
+            node.evidence = format!("`{}` is {}{printed}", look.title, if is_false { "false" } else { "unknown" });
+            node.remedy = remedy_of(look, &plan, files).filter(|_| is_false).or(node.remedy);
+        }
+    }
+    Some(node)
+}

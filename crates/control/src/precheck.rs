@@ -1,0 +1,202 @@
+//! Asks a command's own checks whether it would begin, before it is recommended.
+//!
+//! Invariant: only looks are sent, and no lock is taken.
+//! Invariant: each refusal comes from the functions that refuse the command's dry run.
+
+use crate::clean_up::Remedy;
+use crate::data::Forecast;
+use crate::lag::Lag;
+use crate::state::SystemState;
+use crate::{Nodes, Plans, Situation, refusals, roles};
+use hawiz_core::data::Finding;
+use hawiz_core::plan::{DATA, LookAnswer, OnFailure, Plan, Procedure};
+use hawiz_core::records::run_state::RunState;
+use hawiz_core::suggestion::SuggestedCommand as Command;
+use hawiz_engine::Clock;
+use hawiz_engine::inspect::{Inspection, inspect_quickly};
+use hawiz_playbook::planner::FailoverRequest;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Refusal {
+    pub why: String,
+    /// Without one, a person must remove the cause.
+    pub remedy: Option<Command>,
+    /// The id with which `--override` accepts it.
+    pub override_id: Option<String>,
+}
+
+impl Refusal {
+    /// The command lacks its program, so that nobody pastes it.
+    pub fn describe(&self, command: &Command) -> String {
+        format!("`{}` is blocked: {}", command.arguments().join(" "), self.why)
+    }
+}
+
+impl From<String> for Refusal {
+    fn from(why: String) -> Refusal {
+        Refusal { why, ..Refusal::default() }
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Verdict {
+    pub refusal: Option<Refusal>,
+    /// What the run would state about the writes of the node that was active last.
+    pub loss: Option<Finding>,
+    pub changes_nothing: bool,
+}
+
+impl Verdict {
+    pub(crate) fn refused(refusal: impl Into<Refusal>) -> Verdict {
+        Verdict { refusal: Some(refusal.into()), ..Verdict::default() }
+    }
+}
+
+/// Lists the commands that need a verdict. It is called again after each one.
+pub type Wanted<'a> = &'a dyn Fn(&Situation) -> Vec<Command>;
+
+pub struct Precheck<'a, 'n> {
+    pub files: &'a dyn Plans,
+    pub nodes: &'a mut Nodes<'n>,
+    /// The inspection of `status`.
+    pub seen: &'a Inspection,
+    pub clock: &'a dyn Clock,
+    /// Is told each plan before its checks are made.
+    pub progress: &'a dyn Fn(&Plan),
+}
+
+/// What `status` wants.
+pub fn commands_of_advice(situation: &Situation) -> Vec<Command> {
+    situation.advice().into_iter().map(|advice| advice.command).collect()
+}
+
+impl Precheck<'_, '_> {
+    pub fn examine(mut self, situation: &mut Situation, wanted: Wanted) {
+        self.examine_takeover(situation);
+        self.judge_all(situation, wanted);
+    }
+
+    fn judge_all(&mut self, situation: &mut Situation, wanted: Wanted) {
+        while let Some(command) =
+            wanted(situation).into_iter().find(|command| !situation.verdicts.contains_key(command))
+        {
+            let verdict = self.judge(&command, situation);
+            situation.verdicts.insert(command, verdict);
+        }
+    }
+
+    /// Asks the failover itself, where the checks of `status` leave open whether a node could take over.
+    fn examine_takeover(&mut self, situation: &mut Situation) {
+        if situation.work.is_unfinished() || !self.files.playbook().has_failover() {
+            return;
+        }
+        let planned: Wanted = &|it| Vec::from_iter(it.planned_failover().map(|way| way.command));
+        if situation.has_roles {
+            return self.judge_all(situation, planned);
+        }
+        let is_quiet = situation.state().0 == SystemState::Ok && situation.record.is_some();
+        let Some(active) = situation.active_node().filter(|_| is_quiet).map(String::from) else { return };
+        let standbys = Vec::from_iter(situation.standbys().into_iter().map(String::from));
+        let way_to = |it: &Situation, node: &str| it.planned_failover_between(&active, node);
+        let has_probe =
+            self.files.playbook().standby().into_iter().flatten().flat_map(|stage| &stage.steps).any(|step| step.probe);
+        if has_probe && !situation.nodes.iter().any(|node| node.lag.as_ref().is_some_and(|lag| lag.is_zero)) {
+            self.judge_all(situation, planned);
+            // A site may delay one of its standbys on purpose.
+            if situation.planned_failover().is_none_or(|way| way.refusal().is_none()) {
+                return;
+            }
+        } else if !has_probe && situation.has_findings {
+            self.judge_all(situation, &|it| standbys.iter().map(|node| way_to(it, node).command).collect());
+        }
+        for at in 0..situation.nodes.len() {
+            let name = &situation.nodes[at].name;
+            let way = way_to(situation, name);
+            // A site may skip such a check in each failover.
+            let is_firm = |refusal: &&Refusal| refusal.override_id.as_deref().is_none_or(|id| id == DATA);
+            if let Some(refusal) = way.refusal().filter(is_firm).filter(|_| standbys.contains(name)) {
+                let problem = format!("a failover to {name} would be refused: {}", refusal.why);
+                situation.remarks.push(problem.clone());
+                situation.nodes[at].lag.get_or_insert_with(Lag::default).problem = Some(problem);
+            }
+        }
+    }
+
+    fn judge(&mut self, command: &Command, situation: &Situation) -> Verdict {
+        let (procedure, target, request, attest) = match command.clone() {
+            Command::Activate { node, attest } => (Procedure::Activate, Some(node), None, attest),
+            Command::Failover { from: from @ Some(_), to, unplanned, attest } => {
+                let to = to.or(situation.best_standby.clone());
+                (Procedure::Failover, None, Some(FailoverRequest { from, to, unplanned }), attest)
+            }
+            Command::Deactivate { node, .. } if situation.holders().len() < 2 => {
+                (Procedure::Deactivate, Some(node), None, Vec::new())
+            }
+            Command::Setup { node, .. } => (Procedure::Setup, Some(node), None, Vec::new()),
+            Command::Run { procedure, node, .. } => (procedure, Some(node), None, Vec::new()),
+            Command::Settle => return self.judge_settle(situation),
+            _ => return Verdict::default(),
+        };
+        let plan_without =
+            |off: &[String]| self.files.plan_with(procedure.clone(), target.clone(), request.clone(), off);
+        // It may need an input that `status` does not have.
+        let Ok(whole) = plan_without(&[]) else { return Verdict::default() };
+        let off = if whole.exclusive { roles::can_be_left_out(&whole, &attest) } else { attest.clone() };
+        match if off.is_empty() { Ok(whole) } else { plan_without(&off) } {
+            Ok(plan) => self.judge_plan(&plan, attest, situation),
+            Err(_) => Verdict::refused(format!("it needs {}, which cannot be reached", off.join(" and "))),
+        }
+    }
+
+    fn judge_settle(&mut self, situation: &Situation) -> Verdict {
+        let silent = situation.silent();
+        for clean_up in situation.work.clean_ups.iter().filter(|clean_up| !silent.contains(&clean_up.node.as_str())) {
+            if let Remedy::Run(remedy) = situation.remedy(clean_up) {
+                let first = situation.procedures_for(&clean_up.node, remedy).remove(0);
+                let verdict = self.judge(&situation.command(first, &clean_up.node), situation);
+                if verdict.refusal.is_some() {
+                    return verdict;
+                }
+            }
+        }
+        Verdict::default()
+    }
+
+    fn judge_plan(&mut self, plan: &Plan, mut attest: Vec<String>, situation: &Situation) -> Verdict {
+        (self.progress)(plan);
+        // The run fences it, or asks for that attestation.
+        attest.extend(plan.lost_node().map(String::from));
+        let mut found = inspect_quickly(plan, self.seen, self.nodes.client, self.nodes.masker.clone());
+        refusals::apply_attestations(plan, &mut found, &attest);
+        let mut all = refusals::node_refusals(plan, &found, self.nodes);
+        all.extend(refusals::of_new_run(plan, &found, self.nodes).0);
+        if let Some(why) = all.into_iter().chain(refusals::refusals(plan, &found)).next() {
+            let step = plan.steps().find(|step| found.refusing_steps.get(&why) == Some(&step.instance));
+            // A check without an answer has not shown that its remedy is needed.
+            let look = step.and_then(|step| {
+                found.looks.iter().rfind(|it| it.step == step.instance && it.answer == LookAnswer::No)
+            });
+            let remedy = step.zip(look).and_then(|(step, look)| {
+                let node = Some(&look.node).filter(|node| plan.all.contains(node)).or(plan.target.as_ref())?;
+                Some(situation.command(self.files.playbook().remedy_of(&step.id)?, node))
+            });
+            let override_id = step.filter(|step| step.on_failure == OnFailure::Ask).map(|step| step.id.clone());
+            return Verdict::refused(Refusal { why, remedy, override_id });
+        }
+        let changes_nothing = found.would == 0 && found.already > 0;
+        let own_record = situation.record.as_ref().filter(|_| plan.procedure == Procedure::Activate);
+        let forecast = Forecast { plan, state: &RunState::default(), own_record, overrides: &[], clock: self.clock };
+        let mut findings = forecast.compare(&found, self.nodes).findings;
+        if let Some(at) = findings.iter().position(|finding| finding.refuses) {
+            // The ways to the other nodes are candidates anyway.
+            return Verdict::refused(Refusal {
+                why: findings.remove(at).text,
+                remedy: None,
+                override_id: Some(DATA.into()),
+            });
+        }
+        let loss =
+            findings.into_iter().find(|finding| Some(finding.node.as_str()) == situation.node_with_newest_data());
+        Verdict { refusal: None, loss, changes_nothing }
+    }
+}

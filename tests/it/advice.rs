@@ -1,0 +1,226 @@
+//! The advice comes from the checks of the commands, and from what a playbook declares: remedies, roles and the menu.
+
+use crate::wizard::{OPEN, types};
+use serde_json::{Value, json};
+use testkit::TestCluster;
+
+const LIST: &str = "  Leave";
+
+/// Each fault of a node is a file.
+const REPLICATED: &str = r#"
+[[standby]]
+stage = "Is it a standby?"
+[[standby.step]]
+name = "follows"
+check.sh = 'test -e "$w/$node.follows"'
+[[rejoin]]
+stage = "Follow"
+[[rejoin.step]]
+id = "window"
+name = "No backup runs"
+check.not.sh = 'test -e "$w/$node.backup"'
+on-failure = "ask"
+[[rejoin.step]]
+name = "The log is there"
+check.not.sh = 'test -e "$w/$node.old"'
+remedy = "refill"
+[[rejoin.step]]
+name = "All rows are equal"
+check.sh = 'touch "$w/compared"'
+deadline = "1h"
+[[rejoin.step]]
+name = "Follow"
+run.sh = 'touch "$w/$node.follows"'
+done.sh = 'test -e "$w/$node.follows"'
+undo.sh = 'rm "$w/$node.follows"'
+[[refill]]
+stage = "Copy"
+[[refill.step]]
+name = "There is room"
+check.not.sh = 'test -e "$w/$node.full"'
+[[refill.step]]
+name = "Copy"
+run.sh = 'rm "$w/$node.old"'
+done.not.sh = 'test -e "$w/$node.old"'
+undo.none = "it was useless"
+"#;
+
+const CLUSTER: &str = r#"
+format = 1
+title = "Cluster"
+[menu]
+create = { label = "Create the cluster", setup = true }
+back = { label = "Return a node", asks = "pace" }
+[inputs]
+w = {}
+pace = { kind = "choice", of = ["slow", "fast"], default = "slow", prompt = "How fast" }
+[[roles]]
+stage = "leader"
+service = true
+[[roles.step]]
+name = "leads"
+check.sh = 'test -e "$w/$node.leads"'
+[[roles]]
+stage = "follower"
+[[roles.step]]
+name = "runs"
+check.sh = 'test -e "$w/$node.runs"'
+remedy = "back"
+[[status]]
+stage = "Cluster"
+[[status.step]]
+name = "exists"
+check.sh = 'test -e "$w/created"'
+[[create]]
+stage = "Create"
+[[create.step]]
+name = "Create"
+run.sh = 'touch "$w/created" "$w/b.leads" "$w/a.runs"'
+done.sh = 'test -e "$w/created"'
+undo.sh = 'rm "$w/created"'
+[[back]]
+use = "part"
+[[part]]
+stage = "Start"
+[[part.step]]
+name = "The cluster exists"
+check.sh = 'test -e "$w/created"'
+[[part.step]]
+name = "Start"
+run.sh = 'echo "$pace" >"$w/$node.runs"'
+done.sh = 'test -e "$w/$node.runs"'
+undo.sh = 'rm "$w/$node.runs"'
+[[failover]]
+stage = "Step down"
+on = "to"
+[[failover.step]]
+name = "Another node runs"
+check.sh = 'test -e "$w/$node.runs"'
+[[failover.step]]
+name = "Lead"
+run.sh = 'mv "$w/$from.leads" "$w/$node.leads"'
+done.sh = 'test -e "$w/$node.leads"'
+undo.sh = 'mv "$w/$node.leads" "$w/$from.leads"'
+"#;
+
+fn status(cluster: &TestCluster) -> Value {
+    serde_json::from_str(&cluster.hawiz(&["status", "--output", "json"]).out).expect("it is JSON")
+}
+
+#[track_caller]
+fn has_commands(cluster: &TestCluster, next: &[&str], blocked: &[&str]) {
+    let status = status(cluster);
+    for (field, wanted) in [("next", next), ("blocked", blocked)] {
+        let found = Vec::from_iter(status[field].as_array().unwrap().iter().map(|it| it["command"].as_str().unwrap()));
+        let is_same = found.len() == wanted.len() && found.iter().zip(wanted).all(|(found, end)| found.ends_with(end));
+        assert!(is_same, "{field}: {}", status[field]);
+    }
+}
+
+fn pair() -> TestCluster {
+    let cluster = TestCluster::new(&format!("{OPEN}{REPLICATED}"));
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
+    cluster
+}
+
+/// Returns the former site file.
+fn silence_b(cluster: &TestCluster) -> String {
+    let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("it is there");
+    let (first, _) = site.split_once("[nodes.b]").expect("two nodes");
+    cluster.write_file("hawiz.toml", &format!("{first}[nodes.b]\nvia = [\"false\"]\n"));
+    site
+}
+
+#[test]
+fn a_refused_command_gives_way_to_its_remedy_and_that_to_a_person() {
+    let cluster = pair();
+    has_commands(&cluster, &["run rejoin --on b"], &[]);
+    assert!(!cluster.dir.join("w/compared").exists(), "a long check is left to the run");
+    cluster.write_file("w/b.old", "");
+    has_commands(&cluster, &["run refill --on b"], &["run rejoin --on b"]);
+    types(&cluster, &["run", "rejoin", "--on", "b", "--yes"], &[]).exits_with(4).prints("refill --on b");
+    cluster.write_file("w/b.full", "");
+    has_commands(&cluster, &["status"], &["run refill --on b", "run rejoin --on b"]);
+    types(&cluster, &[], &[(LIST, "q")]).prints("Needs a person").prints("There is room").prints("(blocked)");
+}
+
+#[test]
+fn one_skip_needs_one_reason() {
+    let cluster = pair();
+    cluster.write_file("w/b.backup", "");
+    let keys = [(LIST, "\u{1b}[B\r"), ("give a reason", "it hangs\r"), ("[?]:", "y\r")];
+    types(&cluster, &[], &keys).exits_with(0).prints("rejoin/follow/window=it hangs");
+    assert_eq!(status(&cluster)["pending"], json!([]));
+}
+
+#[test]
+fn settle_is_judged_by_its_procedure_and_has_a_dry_run() {
+    let cluster = TestCluster::new(&format!("{OPEN}{REPLICATED}"));
+    let site = silence_b(&cluster);
+    cluster.hawiz(&["activate", "--on", "a", "--attest", "b", "--yes"]).exits_with(0);
+    cluster.write_file("hawiz.toml", &site);
+    cluster.hawiz(&["settle", "--dryrun"]).exits_with(0).prints("Follow");
+    has_commands(&cluster, &["settle"], &[]);
+    cluster.write_file("w/b.old", "");
+    cluster.hawiz(&["settle", "--dryrun"]).exits_with(4).prints("The log is there");
+    has_commands(&cluster, &["run refill --on b"], &["settle"]);
+    cluster.write_file("w/b.follows", "");
+    cluster.hawiz(&["settle", "--dryrun"]).exits_with(0).prints("would record");
+    assert_eq!((&status(&cluster)["state"], cluster.runs().len()), (&json!("pending-clean-up"), 1));
+}
+
+#[test]
+fn a_cluster_is_led_from_its_set_up_through_a_failover_to_the_return_of_the_source() {
+    let cluster = TestCluster::new(CLUSTER);
+    has_commands(&cluster, &["status", "run create --on a"], &["run back --on a", "run back --on b"]);
+    cluster.hawiz(&["failover", "--yes"]).exits_with(4).prints("no node is seen to serve");
+    cluster.hawiz(&["run", "create", "--on", "a", "--yes"]).exits_with(0);
+    let healthy = status(&cluster);
+    assert_eq!(
+        (&healthy["roles"], &healthy["can_take_over"]),
+        (&json!({"a": "follower", "b": "leader"}), &json!(true))
+    );
+    cluster.hawiz(&["check", "failover", "--strict"]).exits_with(0);
+    types(&cluster, &["failover", "--yes"], &[]).exits_with(0).prints("back --on b");
+    cluster.hawiz(&["status"]).exits_with(4).prints("Another node runs");
+    types(&cluster, &[], &[(LIST, "\r"), ("[?]:", "y\r")]).exits_with(0).prints("Return a node (b)");
+    silence_b(&cluster);
+    types(&cluster, &[], &[(LIST, "q")]).exits_with(7).prints("bring b back").prints("If b is lost");
+}
+
+#[test]
+fn the_menu_hides_parts_and_asks_for_the_declared_inputs() {
+    let cluster = TestCluster::new(CLUSTER);
+    cluster.hawiz(&["run", "create", "--on", "a", "--yes"]).exits_with(0);
+    let (last, second) = ("\u{1b}[A\r", "\u{1b}[B\r");
+    let keys = [
+        ("Other procedures", last),
+        ("Return a node: back", last),
+        ("leader", second),
+        ("How fast [slow]", "fast\r"),
+        ("[?]:", "y\r"),
+    ];
+    let screen = types(&cluster, &[], &keys).exits_with(0).out;
+    assert!(!screen.contains("Run part") && !screen.contains("Run roles"), "{screen}");
+    assert_eq!(std::fs::read_to_string(cluster.dir.join("w/b.runs")).unwrap(), "fast\n");
+}
+
+#[test]
+fn a_wrong_name_in_the_menu_or_a_remedy_is_a_mistake() {
+    for (right, wrong, error) in [
+        ("create = {", "craete = {", "no procedure `craete`"),
+        ("remedy = \"back\"", "remedy = \"bak\"", "no procedure `bak`"),
+        ("asks = \"pace\"", "asks = \"speed\"", "no input `speed`"),
+    ] {
+        TestCluster::new(&CLUSTER.replace(right, wrong)).hawiz(&["validate"]).exits_with(2).prints(error);
+    }
+}
+
+#[test]
+fn older_procedures_may_have_the_new_names() {
+    for name in ["menu", "roles"] {
+        let cluster = TestCluster::new(&OPEN.replace("[[write", &format!("[[{name}")));
+        cluster.hawiz(&["run", name, "--on", "a", "--set", "word=x", "--yes"]).exits_with(0);
+        assert!(cluster.dir.join("w/a.word").exists());
+    }
+}
