@@ -91,8 +91,25 @@ _kv_log_age() {
   if [ -z "$kv_x" ]; then echo none; elif [ -n "$kv_source" ]; then echo "standby:$(($(date +%s) - kv_x))"; else echo "primary:$(($(date +%s) - kv_x))"; fi
 }
 
-# _kv_place_and_age: prints both on one line, for two captures.
-_kv_place_and_age() { kv_mine=$(kv_has) && echo "$kv_mine $(_kv_log_age)"; }
+# _kv_place_and_age: prints both on one line, for two captures. A stopped server with only a snapshot has the age snapshot=SECONDS.
+_kv_place_and_age() {
+  kv_mine=$(kv_has) || return
+  if [ "$kv_mine" != "${kv_mine%:0:0}" ] && kv_is down >/dev/null && _kv_data_files && kv_x=$(stat -c %Y "$kv_folder/$kv_snapshot"); then
+    echo "$kv_mine snapshot=$(($(date +%s) - kv_x))"
+  else
+    echo "$kv_mine $(_kv_log_age)"
+  fi
+}
+
+# _kv_without_older_snapshots PLACES AGES: prints the lines `NODE PLACE`, except for the stopped servers whose snapshot is older than that of
+# this node, and has a lower offset. A snapshot does not say from which history it descends, but offsets go on across promotions.
+_kv_without_older_snapshots() {
+  printf '%s\n' "$2" @ "$1" | awk -v "me=$node" '
+    $0 == "@" { places = 1; next }
+    !places { if (sub(/^snapshot=/, "", $2)) age[$1] = $2 + 0; next }
+    { line[$1] = $0; split($2, place, ":"); offset[$1] = place[2] + 0; if (place[1] == "unknown") delete age[$1] }
+    END { for (n in line) if (!(me in age && n in age && age[n] > age[me] && offset[n] < offset[me])) print line[n] }'
+}
 
 # _kv_has_newest_log LINES: whether all nodes have only their append-only files, as after a power cut of all, and none was written more
 # than three seconds after that of this node. LINES: `NODE ROLE:SECONDS`. Another primary than $from may have other data.

@@ -104,6 +104,18 @@ _xcat_permanent_address() {
   echo "$own $own/$bits $vip/$bits"
 }
 
+# _xcat_name_is_free NAME: fails if /etc/hosts gives the name of the certificate to another address than the virtual IP.
+_xcat_name_is_free() {
+  name=$1
+  other=$(awk -v name="$name" -v moving="$vip" '{ l = $0; sub(/#.*/, "") } $1 != moving && ($1 ~ /:/) == (moving ~ /:/) {
+    for (i = 2; i <= NF; i++) if (tolower($i) == tolower(name)) { print l; exit } }' /etc/hosts)
+  if [ -n "$other" ]; then
+    echo "the certificate is made out to $name, so $vip gets that name, but /etc/hosts has \"$other\". Rename that host (as $name-own)." \
+      "If the cluster's data is on another node, set up that node first" >&2
+    exit 1
+  fi
+}
+
 # _xcat_certificate_names: prints the short and the long name that the virtual IP gets from xCAT's certificate.
 _xcat_certificate_names() {
   root=$(xcat_root /etc/xcat)
@@ -113,13 +125,6 @@ _xcat_certificate_names() {
   if [ -z "$name" ]; then echo "$root/etc/xcat/cert/server-cert.pem is missing or names nobody. xcatconfig -c makes it" >&2; exit 1; fi
   if [ "${hostname:-$name}" != "$name" ]; then
     echo "it is made out to $name, not $hostname. Remove hostname from the site file, or write hostname = \"$name\"" >&2
-    exit 1
-  fi
-  other=$(awk -v name="$name" -v moving="$vip" '{ l = $0; sub(/#.*/, "") } $1 != moving && ($1 ~ /:/) == (moving ~ /:/) {
-    for (i = 2; i <= NF; i++) if (tolower($i) == tolower(name)) { print l; exit } }' /etc/hosts)
-  if [ -n "$other" ]; then
-    echo "it is made out to $name, so $vip gets that name, but /etc/hosts has \"$other\". Rename that host (as $name-own)." \
-      "If the cluster's data is on another node, set up that node first" >&2
     exit 1
   fi
   long=$domain

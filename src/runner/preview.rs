@@ -17,9 +17,9 @@ use anyhow::Context;
 use hawiz_control::refusals::{node_refusals, of_neighbours, refusals};
 use hawiz_control::setup::Preview;
 use hawiz_core::escape::escape_line;
-use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure, Step, StepKind};
+use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
-use hawiz_engine::inspect::InspectOptions;
+use hawiz_engine::inspect::{InspectOptions, Inspection};
 
 /// Checks what a procedure would do on each of these nodes.
 pub(crate) fn of_nodes(
@@ -49,9 +49,7 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
     let is_unwanted = |id: &String| {
         inspection.looks.iter().any(|l| l.step == *id && l.purpose == LookPurpose::When && l.answer == LookAnswer::No)
     };
-    let is_late = |instance: &String| plan.steps().any(|step| step.instance == *instance && is_late_check(step));
-    let late_obstacles =
-        inspection.refusing_steps.iter().filter(|(_, step)| is_late(step)).map(|(why, _)| why.clone()).collect();
+    let late_obstacles = late_obstacles(plan, &inspection);
     let mut preview = Preview { node: node.into(), obstacles, late_obstacles, warnings, ..Preview::default() };
     let stages = plan.stages.iter().filter(|stage| !inspection.skipped.contains_key(&stage.id));
     for (stage, step) in stages.flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))) {
@@ -79,6 +77,19 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
         }
     }
     Ok(preview)
+}
+
+/// While such a check is false, the values that a guard reads are not yet those of the run either.
+fn late_obstacles(plan: &Plan, inspection: &Inspection) -> Vec<String> {
+    let with_step = |(why, instance): (&String, &String)| {
+        Some((why.clone(), plan.steps().find(|step| step.instance == *instance)?))
+    };
+    let mut all = Vec::from_iter(inspection.refusing_steps.iter().filter_map(with_step));
+    let is_waiting = all.iter().any(|(_, step)| step.early == Some(false));
+    all.retain(|(_, step)| {
+        is_late_check(step) || is_waiting && step.is_change() && step.runtime_vars().into_iter().next().is_some()
+    });
+    all.into_iter().map(|(why, _)| why).collect()
 }
 
 fn is_late_check(step: &Step) -> bool {

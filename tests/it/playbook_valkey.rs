@@ -169,6 +169,21 @@ fn lagging_standbys_are_found_in_the_info_of_each_version() {
 }
 
 #[test]
+fn only_an_older_snapshot_with_a_lower_offset_needs_no_comparison() {
+    for (place, age, is_compared) in [
+        ("b2:90:0:0", "snapshot=60", false),
+        ("b2:900:0:0", "snapshot=60", true),
+        ("b2:90:0:0", "snapshot=5", true),
+        ("unknown:0:0:0", "snapshot=60", true),
+        ("b2:90:0:0:open", "standby:60", true),
+    ] {
+        let (places, ages) = (format!("a a1:100:0:0\nb {place}"), format!("a snapshot=10\nb {age}"));
+        let (_, left) = call("node=a; _kv_without_older_snapshots \"$1\" \"$2\"", &[&places, &ages]);
+        assert_eq!((left.contains("a a1"), left.contains(place)), (true, is_compared), "{place} {age}");
+    }
+}
+
+#[test]
 fn key_counts_may_differ_only_by_the_writes_between_them() {
     let primary = lines("master_replid:a1 master_repl_offset:1000 db0:keys=50,expires=0 db3:keys=1,expires=0");
     for (standby, wanted) in [

@@ -35,7 +35,11 @@ impl Situation {
                     .map(|from| format!(" from {from}"))
                     .unwrap_or_default();
                 let to = if let [only] = others[..] { format!(" to {only}") } else { String::new() };
-                let from = from.as_deref().unwrap_or("the active node");
+                let from = from.as_deref().unwrap_or(if *unplanned && self.is_exclusive() {
+                    "That node"
+                } else {
+                    "the active node"
+                });
                 says(format!("fail over{source}{to}"), self.cost_of_failover(from, *unplanned))
             }
             Command::Resume(_) | Command::TakeOver { rolls_back: false, .. } => {

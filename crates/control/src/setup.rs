@@ -245,6 +245,27 @@ mod tests {
     }
 
     #[test]
+    fn only_a_later_node_may_wait_for_the_set_up_of_another() {
+        let late = |node: &String| {
+            let (obstacles, changes) = (owned(vec!["address", "package"]), owned(vec!["stop"]));
+            Preview {
+                node: node.clone(),
+                obstacles,
+                late_obstacles: owned(vec!["address"]),
+                changes,
+                ..Preview::default()
+            }
+        };
+        let mut situation = situation("AA new");
+        situation.nodes[1].has_address = true;
+        let preview: Previewer = &|_, nodes| Ok(nodes.iter().map(late).collect());
+        let proposal = Proposal::new(situation, &Playbook::default(), owned(vec!["a", "b"]), preview).unwrap();
+        let left =
+            Vec::from_iter(proposal.previews.iter().map(|it| format!("{}: {}", it.node, it.obstacles.join(", "))));
+        assert_eq!(left, ["b: address, package", "a: package"]);
+    }
+
+    #[test]
     fn a_standby_is_cloned_if_it_cannot_rejoin() {
         let mut ways = situation("AN clone").ways_to_standbys(&preview).unwrap();
         assert_eq!(next_standby_run(&mut ways, &preview).unwrap(), Some(("b".into(), Procedure::Clone)));

@@ -2,6 +2,7 @@
 
 use super::{Advice, CORRECT, Rank, ranked, wait};
 use crate::Situation;
+use crate::precheck::Verdict;
 use crate::situation::Role;
 use crate::state::SystemState;
 use hawiz_core::data::{self, LinkState, Relation};
@@ -138,7 +139,15 @@ impl Situation {
             Some(relation) if relation != Relation::Unknown && stated.is_some() => false,
             // Nothing tells where such a system has its data.
             _ if !self.is_replicated => !self.inactive().contains(&source),
-            _ => self.has_followed(target),
+            _ => {
+                let age = |node| self.data_of(node).filter(|data| data.is(data::Role::Down))?.last_write;
+                let is_refused =
+                    |it: &Verdict| it.refusal.as_ref().is_some_and(|refusal| refusal.override_id.is_some());
+                // Of two stopped servers, the playbook's own comparison has accepted the one with the newer files.
+                let is_preferred = self.verdicts.get(&self.activate("", source).command).is_some_and(is_refused);
+                self.has_followed(target)
+                    || is_preferred && age(target).zip(age(source)).is_some_and(|(kept, other)| kept < other)
+            }
         }
     }
 
