@@ -172,7 +172,7 @@ _my_can_continue() {
   my_x=$(_my_unknown "$(_my_written_by "$link_id" "$link_logged")" "$my_there")
   [ -n "$my_x" ] || my_x=$(_my_beyond "$my_here" "$my_there")
   if [ -n "$my_x" ]; then
-    echo "$node has transactions of its own, which the primary lacks (GTID $my_x). To copy the primary: hawiz run clone --on $node$([ "$link_gtid" != No ] ||
+    echo "$node has transactions that the primary's log lacks (GTID $my_x). To copy the primary: hawiz run clone --on $node$([ "$link_gtid" != No ] ||
       echo ". If they were only the import of its dump: RESET MASTER on $node")" >&2
     return 1
   fi
@@ -200,7 +200,7 @@ _my_files_can_continue() {
   my_there=$(there "$my_source" "select concat(@@gtid_binlog_state, ',', @@gtid_slave_pos)") || return 0
   my_x=$(_my_unknown "$(_my_last_in_domains "$my_here" "$my_here")" "$my_there")
   if [ -n "$my_x" ]; then
-    echo "$node has transactions of its own, which the primary lacks (GTID $my_x). To copy the primary: hawiz run clone --on $node" >&2
+    echo "$node has transactions that the primary's log lacks (GTID $my_x). To copy the primary: hawiz run clone --on $node" >&2
     return 1
   fi
   case $(my_option log_slave_updates) in 1 | ON | on) _my_has_no_gap "$my_here" ;; esac

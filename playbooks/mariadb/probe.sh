@@ -29,9 +29,9 @@ _my_link_state() {
   case $link_io:$link_sql:$link_errno in
     Yes:Yes:*) echo up ;;
     *:1045) echo denied ;;
-    *:2003) echo unreachable ;;
+    Connecting:Yes:2003) if [ "$link_source" = 0 ]; then echo restarted; else echo unreachable; fi ;;
     *No:*) echo stopped ;;
-    *) echo down ;;
+    *) if [ "$link_source" = 0 ]; then echo restarted; else echo down; fi ;;
   esac
 }
 
@@ -44,4 +44,32 @@ _my_probe_files() {
     if [ -n "${from-}" ]; then echo "accept loss"; else echo "accept unknown"; fi
   fi
   printf '%s\n' "role down" "source files" "position $(_my_as_intervals "$my_list" "$my_list")"
+}
+
+# _my_rank: prints the numbers by which the best standby is chosen. Fails if a transaction of the running primary does not fit its rows.
+_my_rank() {
+  has=$(my_has)
+  _my_link
+  # A duplicate key, a missing row, a foreign key, or a table that is there or is not.
+  case $link_io:$link_sql:$link_errno in Yes:No:1062 | Yes:No:1032 | Yes:No:145[12] | Yes:No:1050 | Yes:No:1146)
+    echo "its data differs from that of the primary"
+    return 1 ;;
+  esac
+  case $link_sql,$has in *,own-*) whole=0 ;; Yes,*) whole=2 ;; *) whole=1 ;; esac
+  if [ "$link_delay" -gt "$max_lag" ] || [ -n "$link_filters" ]; then echo 0 0; else echo "$(_my_sum "$link_received,$link_applied") $whole"; fi
+  echo "GTID ${has%,own-*}" >&2
+}
+
+# _my_log_was_not_reset LIST: for a server that is down. Fails if its log is new, and lacks GTIDs of its own that a standby has. After
+# RESET MASTER the numbers begin again, so lower ones are no older transactions.
+_my_log_was_not_reset() {
+  my_find_data && my_logs=$(_my_log) && my_id=$(my_option server_id) || return 0
+  [ -n "$(find "$my_logs/" -maxdepth 1 -name '*.000001' ! -name '*relay-bin*')" ] || return 0
+  [ -z "$(find "$my_logs/" -maxdepth 1 -name '*.000002' ! -name '*relay-bin*')" ] || return 0
+  my_here=$(my_has crashed 2>/dev/null) && [ -n "$(_my_written_by "$my_id" "$my_here")" ] || return 0
+  my_x=$(_my_beyond "$(_my_written_by "$my_id" "$1")" "$my_here")
+  [ -n "$my_x" ] || return 0
+  echo "$node has written GTID $my_x, but its only binary log ends at $my_here. After RESET MASTER, $node has the newer data:\
+ activate it with --override data=REASON. If it was restored from a backup, skip this check" >&2
+  return 1
 }

@@ -190,6 +190,11 @@ _pg_primary() {
   done 2>/dev/null | grep -m 1 .
 }
 
+# _pg_can_answer_primary: false only if the primary asks for a password, and this node has none.
+_pg_can_answer_primary() {
+  pg_said=$(_pg_need_primary 2>&1) || case $pg_said in *fe_sendauth*) printf '%s\n' "$pg_said" >&2; return 1 ;; esac
+}
+
 # _pg_need_primary: like _pg_primary, and says what each node has answered instead.
 _pg_need_primary() {
   _pg_primary && return

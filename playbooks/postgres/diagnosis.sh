@@ -4,7 +4,7 @@
 _pg_own_commits() {
   pg_find || return
   pg_mine=$(_pg_position) || return
-  pg_fork=$(printf '%s\n' "$1" | tr ':,' '[\n*]' | grep -E '^[0-9]+=' | sort -n | tail -n 1)
+  pg_fork=$(printf '%s\n' "$1" | grep -F ":$(echo "$pg_mine" | cut -d : -f 3):" | tr ':,' '[\n*]' | grep -E '^[0-9]+=' | sort -n | tail -n 1)
   pg_x=${pg_mine#*:}
   pg_place="timeline ${pg_mine%%:*}, up to ${pg_x%%:*}"
   if [ -z "$pg_fork" ]; then echo "$pg_place; no promotion tells where the nodes have parted"; return 0; fi

@@ -5,7 +5,8 @@ _pg_probe() {
   pg_result='' pg_whole=''
   # A standby may have a part of the record that a crash has cut off. That must not keep the primary from starting again.
   if [ -z "${from-}" ] && pg_find && [ -x "$pg_bin/pg_waldump" ]; then pg_whole=whole; fi
-  _pg_read_position "$pg_whole" "concat_ws(' ', pg_size_bytes(current_setting('wal_segment_size')), coalesce(status, 'none'),
+  _pg_read_position "$pg_whole" "concat_ws(' ', pg_size_bytes(current_setting('wal_segment_size')),
+    case when status = 'streaming' then 'up' when pg_last_wal_receive_lsn() >= pg_last_wal_replay_lsn() then 'down' else 'restarted' end,
     coalesce(case when pg_is_in_recovery() then extract(epoch from now() - pg_last_xact_replay_timestamp())::bigint::text end, 'unknown'),
     coalesce(nullif(sender_host, ''), 'unknown'))" || pg_position=unknown
   case $pg_position in
@@ -23,13 +24,13 @@ _pg_probe() {
   if [ "$pg_seen" = runs ]; then _pg_probe_server $pg_result; else _pg_probe_files; fi
 }
 
-# _pg_probe_server SEGMENT-SIZE STATUS AGE SENDER: the other facts of a server that runs.
+# _pg_probe_server SEGMENT-SIZE LINK AGE SENDER: the other facts of a server that runs.
 _pg_probe_server() {
   echo "source server"
   if [ "$pg_state" = standby ]; then
     printf '%s\n' "role standby" "last-write $3" "upstream $4"
-    # Only the log of the server has the reason.
-    if [ "$2" = streaming ]; then echo "link up"; else echo "link down"; fi
+    # Only the log of the server has the reason. WAL from an archive is replayed without being received.
+    if [ "$2" = restarted ] && [ -n "$(_pg_setting restore_command)" ]; then echo "link down"; else echo "link $2"; fi
   else
     echo "role primary"
   fi

@@ -303,9 +303,9 @@ can_commit() {
   case $pg_lacks in
   "") return 0 ;;
   read-only) echo "clients cannot write. To allow it:" \
-    "alter system set default_transaction_read_only = off; select pg_reload_conf()" >&2 ;;
+    "psql -c 'alter system set default_transaction_read_only = off' -c 'select pg_reload_conf()'" >&2 ;;
   *) echo "commits wait for a synchronous standby $pg_lacks. Bring one back, or go on without:" \
-    "alter system set synchronous_standby_names = ''; select pg_reload_conf()" >&2 ;;
+    "psql -c \"alter system set synchronous_standby_names = ''\" -c 'select pg_reload_conf()'" >&2 ;;
   esac
   return 1
 }

@@ -134,7 +134,7 @@ _kv_limits() {
     END {
       if (standbys == "") standbys = v["min_slaves_good_slaves"]
       if (v["rdb_last_bgsave_status"] == "err" && v["stop-writes-on-bgsave-error"] == "yes" && v["save"] != "" || v["aof_last_write_status"] == "err")
-        print "disk: it rejects writes, because it cannot save its data. Its log has the reason"
+        print "disk: it rejects writes, because it cannot save its data. Its log has the reason; correct that, then BGSAVE"
       if (v["min-replicas-max-lag"] > 0 && v["min-replicas-to-write"] > standbys + 0)
         print "standbys: it rejects writes with fewer than " v["min-replicas-to-write"] " standbys (min-replicas-to-write)"
       if (v["maxmemory"] > 0 && v["used_memory"] - v["mem_not_counted_for_evict"] > v["maxmemory"] + 0)

@@ -22,9 +22,9 @@ _kv_probe() {
       if (v["repl_backlog_first_byte_offset"] + 0 > 0) printf "oldest offset:1-%.0f\n", v["repl_backlog_first_byte_offset"] - 1
       if (v["master_host"] == "") exit
       print "upstream " v["master_host"]
-      print "link " (v["master_sync_in_progress"] == 1 ? "copying" : v["master_link_status"] == "up" ? "up" : "down")
-      # The server knows only when it last heard its primary, and a silent link counts as down only after repl-timeout.
       down = v["master_link_down_since_seconds"]
+      print "link " (v["master_sync_in_progress"] == 1 ? "copying" : v["master_link_status"] == "up" ? "up" : down + 0 < 0 ? "restarted" : "down")
+      # The server knows only when it last heard its primary, and a silent link counts as down only after repl-timeout.
       print "last-write " (down == "" ? v["master_last_io_seconds_ago"] : down + 0 < 0 ? "unknown" : down + timeout)
     }'
 }

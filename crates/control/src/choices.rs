@@ -207,7 +207,9 @@ impl Situation {
             let is_owed = self.work.clean_ups.iter().any(|clean_up| clean_up.node == node);
             let rejoin = if is_owed { Command::Settle } else { self.command(Procedure::Rejoin, node) };
             let is_due = all.iter().any(|advice| advice.command == rejoin && advice.rank == Rank::Recommended);
-            all.extend(self.new_copy(node).filter(|_| is_due && known.failed.contains(&rejoin)));
+            // A new copy makes the rollback of that run needless.
+            let at = if self.work.locks.is_empty() && self.active_node().is_some() { 0 } else { all.len() };
+            all.splice(at..at, self.new_copy(node).filter(|_| is_due && known.failed.contains(&rejoin)));
         }
         all.retain(|it| {
             it.command != Command::Settle || !self.work.clean_ups.iter().all(|clean_up| is_silent(&clean_up.node))
@@ -236,7 +238,7 @@ impl Situation {
             _ if !self.alarms.is_empty() => format!("correct this: {}", self.alarms.join("; ")),
             Some(Advice { command: Command::Status, purpose, .. }) => purpose[..1].to_lowercase() + &purpose[1..],
             Some(Advice { command: Command::Nodes, .. }) | None if !silent.is_empty() => {
-                format!("bring {} back (power, network, SSH)", silent.join(" and "))
+                format!("bring {} back (power, network, SSH), or change the site file", silent.join(" and "))
             }
             _ => "correct the cause that is shown above".into(),
         }
@@ -297,7 +299,7 @@ mod tests {
             ("AN setup", "run rejoin --on b; setup all; CheckAgain; Leave", ""),
             ("AS finding setup", "Leave; drill; failover --from a; setup all", ""),
             ("AS down full", "CheckAgain; activate --on a; failover --from a; Leave", "/srv on a is full"),
-            ("AS down whole", "CheckAgain; failover --from a; Leave", "find out why a does not serve"),
+            ("AS down whole", "CheckAgain; failover --from a; Leave", "correct what keeps a from serving"),
             ("??", "CheckAgain; nodes; Leave", "bring a and b back"),
             ("?S", "failover --from a --unplanned; nodes; CheckAgain; Leave", ""),
             ("AS full", "CheckAgain; failover --from a; Leave", "/srv on a is full"),

@@ -123,6 +123,9 @@ impl Situation {
     fn cost_of_failover(&self, from: &str, is_unplanned: bool) -> String {
         match (is_unplanned, self.active_node()) {
             _ if !self.is_exclusive() => format!("Goes on without {from}. The plan shows what that needs."),
+            (true, _) if self.is_replicated && self.silent().len() > 1 => {
+                format!("{from} must be off. What the target has not received is lost. Cannot be undone.")
+            }
             (true, _) if self.is_replicated => {
                 format!("{from} must be off. What only it has is lost. Cannot be undone.")
             }

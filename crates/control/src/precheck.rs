@@ -178,7 +178,11 @@ impl Precheck<'_, '_> {
             });
             let remedy = step.zip(look).and_then(|(step, look)| {
                 let node = Some(&look.node).filter(|node| plan.all.contains(node)).or(plan.target.as_ref())?;
-                Some(situation.command(self.files.playbook().remedy_of(&step.id)?, node))
+                Some(match self.files.playbook().remedy_of(&step.id)? {
+                    // The other nodes must know a new one, too.
+                    Procedure::Setup if plan.exclusive => crate::choices::set_up_all(),
+                    remedy => situation.command(remedy, node),
+                })
             });
             let override_id = step.filter(|step| step.on_failure == OnFailure::Ask).map(|step| step.id.clone());
             return Verdict::refused(Refusal { why, remedy, override_id });

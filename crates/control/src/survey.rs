@@ -278,11 +278,13 @@ impl Survey<'_> {
             }
             (_, Some((MemberState::Standby, evidence))) => (Role::Standby, evidence.as_str()),
             (_, Some((MemberState::Down, evidence))) => {
-                let first = self.checks_with(&self.plan.standby, name, LookAnswer::No).into_iter().next();
+                let failed = self.checks_with(&self.plan.standby, name, LookAnswer::No);
                 // Older playbooks give the check the id of its remedy.
-                let id =
-                    first.and_then(|step| step.id.rsplit('/').next()).filter(|id| playbook.procedure(id).is_some());
-                let remedy = first.and_then(|step| playbook.remedy_of(&step.id)).or(id.map(Procedure::from));
+                let id = failed
+                    .first()
+                    .and_then(|step| step.id.rsplit('/').next())
+                    .filter(|id| playbook.procedure(id).is_some());
+                let remedy = failed.iter().find_map(|step| playbook.remedy_of(&step.id)).or(id.map(Procedure::from));
                 let procedure = remedy.unwrap_or(Procedure::Rejoin);
                 (Role::NoStandby { procedure }, evidence.as_str())
             }

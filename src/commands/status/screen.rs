@@ -93,6 +93,7 @@ impl SystemStatus {
     pub(super) fn findings(&self, style: &Style) -> (Screen, String) {
         let plan = &*self.loaded.shown();
         let (mut screen, state) = (self.head(style), self.situation.state().0);
+        screen.add_blocked(self.situation.planned_failover().filter(|_| self.situation.has_roles).as_slice());
         let mut checks = String::new();
         if !self.loaded.plan.exclusive || style.verbose > 0 {
             checks = check_table(plan, &self.inspection, style);
@@ -167,10 +168,13 @@ impl SystemStatus {
         if rows.len() > 1 {
             table(&rows, 2, Overflow::Wrap, screen.width - 4).iter().for_each(|row| screen.add(row));
         }
-        if let Some(way) = situation.planned_failover().filter(|_| situation.can_take_over().is_some()) {
-            screen.add(way.refusal().map_or("the first checks of a planned failover pass".into(), |refusal| {
-                format!("a planned failover would be refused: {}", refusal.why)
-            }));
+        match situation.planned_failover().filter(|_| situation.has_roles) {
+            Some(way) if situation.can_take_over().is_some() => screen.add(match way.refusal() {
+                Some(_) => "a planned failover would be refused",
+                None => "the first checks of a planned failover pass",
+            }),
+            None if situation.has_roles => screen.add("no planned failover is possible"),
+            _ => {}
         }
     }
 

@@ -162,7 +162,7 @@ impl Dialogue<'_> {
     fn attest(&mut self, nodes: &[String]) -> Result<(), Ended> {
         let width = Style::stderr(color_mode(self.common), 0).width;
         let mut attests = |node: &String| {
-            let loss = format!("  If {node} has taken over meanwhile, what only it has is lost.");
+            let loss = format!("  If {node} has writes that the next active node lacks, they are lost.");
             let lines = [
                 Some(format!("Is {node} off? hawiz cannot check it.")),
                 self.files.playbook.standby().map(|_| loss),

@@ -74,6 +74,27 @@ case_no_standby_is_activated_beside_a_crashed_primary_that_has_more() {
   for node in b c; do sql "$node" "start slave io_thread"; await has "$node" 999996; done
 }
 
+case_a_standby_whose_rows_differ_is_to_be_copied_at_once() {
+  begin_on a
+  sql c "set sql_log_bin = 0; insert into app.written values (999980)"
+  await put 999980
+  await has b 999980
+  refused 4 "run clone --on c" status
+  renew c
+}
+
+case_a_dead_primary_whose_log_was_reset_is_not_taken_for_the_older_node() {
+  begin_on a
+  await put 999981
+  for node in b c; do await has "$node" 999981; sql "$node" "stop slave io_thread"; done
+  sql a "reset master; set global gtid_slave_pos = ''"
+  put 999982
+  lose a
+  refused 4 "After RESET MASTER" failover --from a --to b --yes
+  hz activate --on a --yes --override "data=its log was reset" || [ $? = 8 ]
+  for node in b c; do renew "$node"; has "$node" 999982; done
+}
+
 case_a_long_write_refuses_the_failover_before_the_stop() {
   sql a "insert into app.written select 999990 + sleep(600)" 2>/dev/null &
   until writer=$(sql a "select id from information_schema.processlist where state = 'User sleep'") && [ -n "$writer" ]; do sleep 0.1; done

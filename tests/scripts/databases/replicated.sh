@@ -17,7 +17,7 @@ behind     | postgres | 4 | b has more than c
 behind     | mariadb  | 4 | b has more than c
 behind     | valkey   | 4 | b has more than c
 diverged   | postgres | 4 | rejoin/rewind-target
-diverged   | mariadb  | 4 | c has transactions of its own
+diverged   | mariadb  | 4 | c has transactions that the primary
 diverged   | valkey   | 4 | rejoin/replace-the-data-of-target
 foreign    | postgres | 4 | another cluster than c
 foreign    | mariadb  | 4 | b has more than c
@@ -29,7 +29,7 @@ unreadable | postgres | 4 | pg_hba.conf rejects connection
 unreadable | mariadb  | 4 | Access denied
 unreadable | valkey   | 4 | rejects the password
 returned   | postgres | 4 | rejoin/rewind-target
-returned   | mariadb  | 6 | hawiz run clone --on a
+returned   | mariadb  | 4 | hawiz run clone --on a
 returned   | valkey   | 4 | rejoin/replace-the-data-of-target
 END
   )

@@ -70,14 +70,7 @@ impl Situation {
             // A server that runs may only be overloaded.
             all.extend(self.ways_from(node, &purpose).into_iter().map(|way| way.recommended_if(!is_whole)));
         }
-        ranked(
-            all,
-            if self.lacks_nothing {
-                format!("Find out why {node} does not serve, correct that")
-            } else {
-                CORRECT.into()
-            },
-        )
+        ranked(all, if self.lacks_nothing { format!("Correct what keeps {node} from serving") } else { CORRECT.into() })
     }
 
     fn replace(&self, lost: &str) -> Vec<Advice> {
@@ -91,8 +84,19 @@ impl Situation {
             self.nodes.iter().filter(|node| matches!(node.role, Role::Stray { .. }) && !self.has_writable_successor());
         all.splice(0..0, strays.map(|node| self.candidate(format!("If {lost} is lost, first"), self.stop_stray(node))));
         let is_down = !self.answers_in_part && !self.has_obstacle(lost);
-        let all = all.into_iter().map(|way| way.recommended_if(is_down)).collect();
-        ranked(all, format!("Bring {lost} back, which has the newest data"))
+        // Another silent standby may have received more than the target, unless it has missed a failover.
+        let is_replaced = |node: &String| self.record.as_ref().is_some_and(|record| record.is_replaced(node));
+        let rivals = Vec::from_iter(
+            self.silent_besides(lost).into_iter().filter(|node| self.is_replicated && !is_replaced(node)),
+        );
+        let task = match &rivals[..] {
+            _ if all.iter().all(|way| way.refusal().is_some()) => {
+                format!("Bring {lost} back, or correct what blocks the failover")
+            }
+            [] => format!("Bring {lost} back, which has the newest data"),
+            nodes => format!("Bring {lost} or {} back, which may have newer data", nodes.join(" or ")),
+        };
+        ranked(all.into_iter().map(|way| way.recommended_if(is_down && rivals.is_empty())).collect(), task)
     }
 
     /// The nodes that could take over, the most promising one first.
@@ -113,8 +117,9 @@ impl Situation {
         for target in self.targets(source) {
             let mut ways = vec![self.fail_over(purpose, source, target, is_lost)];
             if self.holders().is_empty() {
-                let purpose = if is_lost { format!("To give up what only {source} has") } else { purpose.into() };
-                let has_handover = is_lost || self.is_replicated && self.has_followed(target);
+                let purpose = if is_lost { format!("To go on with the data of {target}") } else { purpose.into() };
+                let has_handover =
+                    is_lost || self.standbys().contains(&target) || self.is_replicated && self.has_followed(target);
                 ways.insert(usize::from(has_handover), self.activate(purpose, target).recommended_if(!is_lost));
             }
             let way = ways.swap_remove(ways.iter().position(|way| way.refusal().is_none()).unwrap_or(0));
@@ -143,10 +148,12 @@ impl Situation {
                 let age = |node| self.data_of(node).filter(|data| data.is(data::Role::Down))?.last_write;
                 let is_refused =
                     |it: &Verdict| it.refusal.as_ref().is_some_and(|refusal| refusal.override_id.is_some());
-                // Of two stopped servers, the playbook's own comparison has accepted the one with the newer files.
+                // The playbook's own comparison has refused the source, and accepted a standby or newer files.
                 let is_preferred = self.verdicts.get(&self.activate("", source).command).is_some_and(is_refused);
                 self.has_followed(target)
-                    || is_preferred && age(target).zip(age(source)).is_some_and(|(kept, other)| kept < other)
+                    || is_preferred
+                        && (self.standbys().contains(&target)
+                            || age(target).zip(age(source)).is_some_and(|(kept, other)| kept < other))
             }
         }
     }

@@ -66,6 +66,8 @@ pub(crate) fn situation(text: &str) -> Situation {
             "full" => (it.alarms, it.nodes[0].has_obstacle) = (vec!["/srv on a is full".into()], true),
             "in-part" => it.answers_in_part = true,
             "stopped-link" => it.data.push(NodeData::read("b", "role standby\nlink stopped")),
+            "restarted" => it.data.push(NodeData::read("b", "role standby\nlink restarted")),
+            "third-off" => it.nodes.push(node(("c", '?'))),
             "of-rejoin" => it.work.run.as_mut().expect("it has a run").makes_standby = Some("b".into()),
             "no-start" => _ = it.verdicts.insert(Command::activate("a"), Verdict::refused(String::new())),
             "no-takeover" => {
@@ -131,6 +133,8 @@ fn each_situation_has_its_state_its_exit_code_and_its_commands() {
         ("PS full", PartlyActive, 4, "failover --from a; activate --on a"),
         ("PS full lossy", PartlyActive, 4, "status; activate --on a; failover --from a"),
         ("NS no-start", NoActiveNode, 4, "failover --from a"),
+        ("?S restarted", Unknown, 7, "status; failover --from a --unplanned; nodes"),
+        ("?S third-off", Unknown, 7, "status; failover --from a --unplanned --attest c; nodes"),
         ("?S in-part", Unknown, 7, "status; failover --from a --unplanned; nodes"),
         ("?S stopped-link", Unknown, 7, "status; failover --from a --unplanned; nodes"),
         ("?N no-takeover", Unknown, 7, "status; activate --on b --attest a; nodes"),

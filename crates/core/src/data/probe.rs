@@ -35,6 +35,8 @@ pub enum LinkState {
     Denied,
     LogGone,
     Copying,
+    /// It has had no connection since its start, so its data may be of any age.
+    Restarted,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,6 +137,7 @@ impl NodeData {
             LinkState::Unreachable => format!("{} cannot reach {upstream}", self.node),
             LinkState::Denied => format!("{upstream} refuses the login of {}", self.node),
             LinkState::LogGone => format!("{upstream} lacks the log that {} needs", self.node),
+            LinkState::Restarted => format!("{} has not been connected to {upstream} since its start", self.node),
             LinkState::Copying => format!("{} is still copying the data", self.node),
         };
         Some(if link.message.is_empty() { fault } else { format!("{fault} (\"{}\")", link.message) })
