@@ -95,6 +95,20 @@ case_a_dead_primary_whose_log_was_reset_is_not_taken_for_the_older_node() {
   for node in b c; do renew "$node"; has "$node" 999982; done
 }
 
+case_the_relay_log_of_a_stopped_standby_is_named_before_its_activation() {
+  begin_on a
+  await put 999983
+  await has c 999983
+  sql c "stop slave sql_thread"
+  put 999984
+  await has b 999984
+  lose c
+  cut_off a
+  refused 4 "Its start deletes them" activate --on c --attest a --yes
+  connect a
+  hz run rejoin --on c --yes
+}
+
 case_a_long_write_refuses_the_failover_before_the_stop() {
   sql a "insert into app.written select 999990 + sleep(600)" 2>/dev/null &
   until writer=$(sql a "select id from information_schema.processlist where state = 'User sleep'") && [ -n "$writer" ]; do sleep 0.1; done

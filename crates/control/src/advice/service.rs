@@ -21,7 +21,9 @@ impl Situation {
         }
         match (self.state().0, self.node_with_newest_data()) {
             (SystemState::ServiceUnknown | SystemState::CheckFailed, _) => vec![wait(CORRECT)],
-            (SystemState::UnfinishedRun | SystemState::PeerUnknown, Some(node)) if self.work.run.is_some() => {
+            (SystemState::UnfinishedRun | SystemState::PeerUnknown, Some(node))
+                if self.work.run.as_ref().is_some_and(|run| run.makes_standby.is_none()) =>
+            {
                 vec![self.activate(format!("Keep {node}"), node)]
             }
             (state, _) if state < SystemState::Unknown => Vec::new(),
@@ -70,7 +72,17 @@ impl Situation {
             // A server that runs may only be overloaded.
             all.extend(self.ways_from(node, &purpose).into_iter().map(|way| way.recommended_if(!is_whole)));
         }
-        ranked(all, if self.lacks_nothing { format!("Correct what keeps {node} from serving") } else { CORRECT.into() })
+        let has_choice = all.iter().filter_map(Advice::refusal).any(|refusal| refusal.override_id.is_some());
+        ranked(
+            all,
+            if self.lacks_nothing {
+                format!("Correct what keeps {node} from serving")
+            } else if has_choice {
+                format!("{CORRECT} or override a blocked choice")
+            } else {
+                CORRECT.into()
+            },
+        )
     }
 
     fn replace(&self, lost: &str) -> Vec<Advice> {

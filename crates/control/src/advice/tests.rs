@@ -135,6 +135,7 @@ fn each_situation_has_its_state_its_exit_code_and_its_commands() {
         ("NS no-start", NoActiveNode, 4, "failover --from a"),
         ("?S restarted", Unknown, 7, "status; failover --from a --unplanned; nodes"),
         ("?S third-off", Unknown, 7, "status; failover --from a --unplanned --attest c; nodes"),
+        ("A? run of-rejoin own-lock", PeerUnknown, 7, "nodes"),
         ("?S in-part", Unknown, 7, "status; failover --from a --unplanned; nodes"),
         ("?S stopped-link", Unknown, 7, "status; failover --from a --unplanned; nodes"),
         ("?N no-takeover", Unknown, 7, "status; activate --on b --attest a; nodes"),
