@@ -44,17 +44,16 @@ _my_probe_files() {
     if [ -n "${from-}" ]; then echo "accept loss"; else echo "accept unknown"; fi
   fi
   printf '%s\n' "role down" "source files" "position $(_my_as_intervals "$my_list" "$my_list")"
-  if [ -z "${from-}" ]; then _my_warn_of_relay_log "$my_list"; fi
 }
 
-# _my_warn_of_relay_log LIST: warns if the relay log of this stopped standby has transactions after these GTIDs.
+# _my_warn_of_relay_log: warns if the relay log of a stopped standby has transactions that its binary log lacks.
 _my_warn_of_relay_log() {
-  my_x=$(my_option relay_log) || return 0
+  _my_is_down && my_find_data && my_here=$(my_has crashed 2>/dev/null) && my_x=$(my_option relay_log) || return 0
   case $my_x in /*) ;; *) my_x=$my_data/${my_x:-*relay-bin} ;; esac
   my_files=$(find "${my_x%/*}/" -maxdepth 1 -name "${my_x##*/}*.[0-9][0-9][0-9][0-9][0-9][0-9]*" | sort)
   [ -n "$my_files" ] || return 0
   my_said=$(printf '%s\n' "$my_files" | xargs -d '\n' mariadb-binlog --no-defaults --base64-output=decode-rows 2>/dev/null | _my_gtids_of_log) || :
-  my_said=$(_my_beyond "$(_my_last_in_domains "$my_said" "$1")" "$1")
+  my_said=$(_my_beyond "$(_my_last_in_domains "$my_said" "$my_here")" "$my_here")
   [ -z "$my_said" ] || echo "warning: $node has received transactions up to GTID $my_said and has not applied them. Its start deletes them." \
     "To keep them for mariadb-binlog, copy $my_x* first" >&2
 }
