@@ -258,7 +258,7 @@ fn the_probe_of_postgres_and_the_verdict_elect_a_primary() {
     });
     let probe = r#"node=$1 word=$2 from=${3:+a} pg_data=/none; pg_find() { false; }
         _pg_read_position() {
-          pg_position=$word pg_seen=down pg_result="1 none 0 a"
+          pg_position=$word pg_seen=down pg_result="1 down 0 a"
           case $word in *:*) _pg_split "$word" ;; esac
           case $word in *:standby:*) pg_seen=runs ;; esac
         }; _pg_probe"#;
