@@ -1,21 +1,32 @@
 # Changes the role of MySQL. SET PERSIST keeps it in mysqld-auto.cnf, which overrides all option files.
 
-# _rp_demote STATEMENTS [ADDRESS]: succeeds when the next primary at this address has applied everything. In the pipes, all clients start
-# while the server still takes writes. `--force`: a session may be gone by now. If the disk is full, the boot guard holds the next start back.
+# _rp_demote STATEMENTS [ADDRESS]: succeeds when the next primary at this address has applied everything.
 _rp_demote() {
-  ms_said=$({
-    { _ms_end_writes "$1" | awk '/^(kill|set persist) / { print >"/dev/fd/3" } /^select /' | _ms_confirm "${2-}" >&4; } 3>&1 |
-      _ms_client --force >/dev/null 2>&1 || :
-  } 4>&1)
+  if [ -n "${2-}" ]; then ms_said=$(echo "select 'connected';" | _ms_hand_over "$@") || :
+  else ms_said=$(_ms_end_writes "$1" | sed 's/.*/confirmed/')
+  fi
   [ "$ms_said" != confirmed ] || return 0
   if _rp_is primary >/dev/null; then _ms_has_no_long_write; return 1; fi
   echo "$node is read-only, but ${2-} has not confirmed that it has all transactions" >&2
   return 1
 }
 
-# _ms_end_writes STATEMENTS: runs them, and prints what remains to be run: a query for the next primary, and statements for this server.
-# These close the connections of the clients, which would wait in vain at an address that has moved.
+# _ms_hand_over STATEMENTS ADDRESS: a login with TLS is slow, so the writes end only after the server there has answered the query on standard
+# input. That must be a pipe, because the next query goes into it too. Prints the answer to that one.
+_ms_hand_over() {
+  exec 5>/dev/fd/0
+  _ms_client_there 60 "$2" --unbuffered | { read -r _ || :; _ms_end_writes "$1" >&5; echo quit >&5; cat; }
+}
+
+# _ms_end_writes STATEMENTS: prints a query for the next primary if they succeed. In the pipe, both clients start while the server still takes
+# writes. `--force`: a session may be gone by now. If the disk is full, the boot guard holds the next start back.
 _ms_end_writes() {
+  { _ms_demote_and_list "$1" | awk '/^(kill|set persist) / { print } /^select / { print >"/dev/fd/3" }' | _ms_client --force >/dev/null 2>&1 || :; } 3>&1
+}
+
+# _ms_demote_and_list STATEMENTS: runs them, and prints what remains to be run: that query, and statements for this server.
+# These close the connections of the clients, which would wait in vain at an address that has moved.
+_ms_demote_and_list() {
   _ms_sql "$1; select concat('select if(@@server_uuid <> ''', @@server_uuid, ''' and wait_for_executed_gtid_set(''',
       replace(@@global.gtid_executed, '\\n', ''), ''', 30) = 0, ''confirmed'', ''behind'');');
     select concat('kill ', id, ';') from information_schema.processlist
@@ -24,14 +35,14 @@ _ms_end_writes() {
     select 'set persist super_read_only = ON, read_only = ON;'"
 }
 
-# _ms_confirm ADDRESS: runs the query on standard input there. Without an address, it is enough that there is a query.
-_ms_confirm() { if [ -n "$1" ]; then _ms_client_there 60 "$1" || cat >/dev/null; else sed -n '$s/.*/confirmed/p'; fi; }
-
 # _ms_only_if CONDITION: prints statements that end the session with an error unless it is true.
 _ms_only_if() { echo "set @next = if($1, 'do 0', 'stop here'); prepare hawiz from @next"; }
 
-# _rp_promote_at_once STATEMENTS: in one session, for a standby without semi-synchronous commits that has applied its relay log.
-_rp_promote_at_once() {
+# _ms_make_primary -c STATEMENTS
+_ms_make_primary() { _rp_open_ports; _ms_promote_at_once "$2" || _rp_make_primary "$@"; }
+
+# _ms_promote_at_once STATEMENTS: in one session, for a standby without semi-synchronous commits that has applied its relay log.
+_ms_promote_at_once() {
   _ms_sql "$(_ms_only_if "@@port = $port and @@read_only
       and exists(select 1 from performance_schema.replication_connection_configuration where host <> '')
       and not exists(select 1 from information_schema.plugins where plugin_name like 'rpl_semi_sync%')");

@@ -33,12 +33,14 @@ _ms_password_file() { echo "$(_rp_notes)/$node.password"; }
 # _ms_there ADDRESS STATEMENTS: runs them on another server.
 _ms_there() { _ms_client_there 10 "$1" --execute="$2"; }
 
-# _ms_client_there SECONDS ADDRESS [OPTION]: the client, with the login and the encryption of the replication.
+# _ms_client_there SECONDS ADDRESS [OPTION]: the client, with the login and the encryption of the replication. Neither mode verifies
+# a certificate, and reading the system's authorities would take half of its time.
 _ms_client_there() {
   [ -s "$(_ms_password_file)" ] || { echo "$node has no password for the replication: hawiz setup all" >&2; return 126; }
   case $follow in *SOURCE_SSL\ =\ 1* | *SOURCE_SSL=1*) ms_tls=REQUIRED ;; *) ms_tls=PREFERRED ;; esac
-  MYSQL_TEST_LOGIN_FILE=/nonexistent MYSQL_PWD=$(cat "$(_ms_password_file)") timeout "$1" mysql --no-defaults --protocol=tcp --host="$2" --port="$port" \
-    --user=hawiz_replication --ssl-mode="$ms_tls" --get-server-public-key --connect-timeout=3 --batch --raw --skip-column-names ${3:+"$3"}
+  SSL_CERT_FILE=/dev/null MYSQL_TEST_LOGIN_FILE=/nonexistent MYSQL_PWD=$(cat "$(_ms_password_file)") timeout "$1" mysql --no-defaults --protocol=tcp \
+    --host="$2" --port="$port" --user=hawiz_replication --ssl-mode="$ms_tls" --get-server-public-key --connect-timeout=3 --batch --raw \
+    --skip-column-names ${3:+"$3"}
 }
 
 # _rp_can_connect ADDRESS: fails unless this node can log in there.
@@ -49,7 +51,10 @@ _rp_can_connect() {
   return 1
 }
 
-# _rp_read_role: prints the role of a server that may run.
+# _rp_role: prints primary, standby, idle or down. It asks the server first, which is quicker while that runs.
+_rp_role() { _rp_read_role; }
+
+# _rp_read_role: the same; no answer of a stopped MySQL looks like a role.
 _rp_read_role() {
   if ms_said=$(_ms_sql "select concat(@@port, ':', if(not @@read_only, 'primary',
     if(exists(select 1 from performance_schema.replication_connection_configuration where host <> ''), 'standby', 'idle')))" 2>&1); then
@@ -57,6 +62,7 @@ _rp_read_role() {
     [ "${ms_said%:*}" != "$port" ] || { echo "${ms_said#*:}"; return; }
     ms_said="\`mysql\` reaches the server of port ${ms_said%:*}, not $port. Name its option file: vars = { defaults = \"PATH\" }"
   fi
+  if _rp_is_surely_down; then echo down; return; fi
   case $ms_said in
     *'ERROR 2002'*) if ! _guard_is_possible && _rp_has_no_listener && [ -z "$(_node_programs 'mysqld|mysqld_safe')" ]; then echo down; return; fi ;;
     *'ERROR 1045'* | *'ERROR 1698'*) ms_said="$ms_said. Put the login of an administrator into ~/.my.cnf, or into vars = { defaults = \"PATH\" }" ;;

@@ -14,7 +14,7 @@ _rp_unit() { printf '%s\n' "$unit"; }
 # _rp_execute INPUT COMMAND [ADDRESS]
 _rp_execute() {
   env "node=$node" "port=$port" "vip=$vip" "HOME=${HOME:-/root}" sh -euc "$2" "$1" ${3:+"$3"} </dev/null ||
-    { echo "\`$1\` has failed with exit code $?" >&2; return 1; }
+    { echo "your command \`$1\` has failed with exit code $?" >&2; return 1; }
 }
 
 # _rp_change INPUT COMMAND [ADDRESS]: the same for a command that may start the unit, also more than once.
@@ -28,6 +28,9 @@ _rp_change() {
   for rp_file in $rp_passes; do rm -f "$rp_file"; done
   return "$rp_code"
 }
+
+# _rp_role: prints primary, standby, idle or down. A command that reads files would give a stopped server a role.
+_rp_role() { if _rp_is_surely_down; then echo down; else _rp_read_role; fi; }
 
 # _rp_read_role: prints the role of a server that may run. Errors count as output, because `tool | grep … || echo standby` hides a failure.
 _rp_read_role() {
@@ -87,7 +90,7 @@ _rp_obstacle_to_following() {
     *) case $rp_fork:$(_rp_noted follows) in :* | *: | *":$rp_address") return 0 ;; esac
       ! _rp_covers "$rp_fork" "$rp_mine" && ! _rp_covers "$rp_theirs" "$rp_mine" || return 0 ;;
   esac
-  echo "$node has writes that $rp_leader lacks ($node: $rp_mine; $rp_leader: $rp_theirs)"
+  _rp_excess "$node" "$rp_mine" "$rp_leader" "$rp_theirs"
 }
 
 # _rp_lag: prints the seconds by which a standby is behind.
@@ -125,9 +128,6 @@ _rp_promote() {
   fi
   _rp_forget follows && _rp_change promote "$1" && _rp_forget demoted-at stops
 }
-
-# _rp_promote_at_once COMMAND: a shorter way for the usual case. If it fails, `_rp_promote` follows.
-_rp_promote_at_once() { return 1; }
 
 # _rp_demote COMMAND [ADDRESS OF THE NEXT PRIMARY]
 _rp_demote() {

@@ -44,20 +44,33 @@ _rp_rank() {
     END { printf "%.0f\n", sum }'
 }
 
+# _rp_shown POSITION: prints it for a message. A CSN of LDAP has its time again, in place of the number that hawiz compares.
+_rp_shown() {
+  printf '%s\n' "$1" | tr , '\n' | while read -r rp_item; do
+    case $rp_item in
+      sid???:1-????????????????) rp_time=${rp_item#*-}; date -u -d "@${rp_time%??????}" "+%Y%m%d%H%M%S.${rp_time#??????????}Z (${rp_item%:*})" ;;
+      *) printf '%s\n' "$rp_item" ;;
+    esac
+  done | paste -s -d , -
+}
+
+# _rp_excess NODE POSITION OTHER-NODE POSITION [WHEN]: prints that the first one has more.
+_rp_excess() { echo "$1 has writes that $3 lacks ($1: $(_rp_shown "$2"); $3${5-}: $(_rp_shown "$4"))"; }
+
 # _rp_covers POSITION OTHER: whether the first has all writes of the second.
 _rp_covers() { case $(_position_relation "$1" "$2") in equal | ahead) ;; *) return 1 ;; esac; }
 
 # _rp_has POSITION: whether this node has the writes up to there.
 _rp_has() {
   rp_mine=$(_rp_position) || return 126
-  _rp_covers "$rp_mine" "$1" || { echo "$node is at $rp_mine, and has not reached $1" >&2; return 1; }
+  _rp_covers "$rp_mine" "$1" || { echo "$node is at $(_rp_shown "$rp_mine"), and has not reached $(_rp_shown "$1")" >&2; return 1; }
 }
 
 # _rp_has_all_of_standby NODE POSITION [REMEDY]: on the primary, which must be read after the standby.
 _rp_has_all_of_standby() {
   rp_mine=$(_rp_position) || return 126
   _rp_covers "$rp_mine" "$2" && return
-  echo "$1 has writes that $node lacks ($1: $2; $node: $rp_mine). ${3:-To discard them: hawiz run clone --on $1}" >&2
+  echo "$(_rp_excess "$1" "$2" "$node" "$rp_mine"). ${3:-To discard them: hawiz run clone --on $1}" >&2
   return 1
 }
 
@@ -128,9 +141,9 @@ _rp_can_continue() {
   # A node that follows nobody has made each later write itself, such as a commit that `demote` has not ended.
   case $rp_role:$(_rp_noted follows):$rp_own:$rp_mine in *:empty:* | *:unknown) ;; idle::*) rp_own=$rp_mine ;; esac
   if [ "${rp_own:-unknown}" != unknown ] && ! _rp_covers "${rp_fork:-$rp_theirs}" "$rp_own"; then
-    rp_why="$node has writes that $rp_leader lacks ($node: $rp_own; $rp_leader${rp_fork:+ at its promotion}: ${rp_fork:-$rp_theirs})"
+    rp_why=$(_rp_excess "$node" "$rp_own" "$rp_leader" "${rp_fork:-$rp_theirs}" "${rp_fork:+ at its promotion}")
   elif [ "${1:-unknown}" != unknown ] && ! _rp_covers "$rp_theirs" "$1"; then
-    rp_why="$node has writes that $rp_leader lacks ($node: $1; $rp_leader: $rp_theirs)"
+    rp_why=$(_rp_excess "$node" "$1" "$rp_leader" "$rp_theirs")
   elif [ "$rp_mine" = unknown ]; then
     return 0
   elif [ -n "$rp_oldest" ] && ! _rp_covers "$rp_mine" "$rp_oldest"; then

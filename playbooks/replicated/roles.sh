@@ -6,7 +6,6 @@ _rp_is_promoted() { _rp_is primary && ! _rp_starts_as_standby; }
 # _rp_make_primary -c COMMAND: starts a server that is down. A primary is not promoted again.
 _rp_make_primary() {
   _rp_open_ports
-  ! _rp_promote_at_once "$2" || return 0
   if _rp_is down >/dev/null; then _rp_start && rp_role=$(_rp_role) || return; fi
   if [ "$rp_role" = primary ]; then _rp_forget demoted-at && _rp_save_role; else _rp_promote "$2"; fi
 }

@@ -39,8 +39,8 @@ _rp_has_no_listener() {
   done
 }
 
-# _rp_role: prints primary, standby, idle or down. A command that reads files would give a stopped server a role.
-_rp_role() { if _rp_has_no_listener && _rp_is_stopped; then echo down; else _rp_read_role; fi; }
+# _rp_is_surely_down: whether that is known without a question to the server.
+_rp_is_surely_down() { _rp_has_no_listener && _rp_is_stopped; }
 
 # _rp_is ROLE...: whether the node has one of them. Prints its role.
 _rp_is() {
@@ -53,7 +53,7 @@ _rp_is() {
 _rp_is_standby() {
   _rp_is standby >/dev/null || { echo "its server is $rp_role"; return 1; }
   rp_address=$(_rp_noted follows)
-  [ "${rp_address:-unknown}" = unknown ] || echo "is configured to replicate from $rp_address"
+  [ "${rp_address:-unknown}" = unknown ] || echo "its configured primary is $rp_address"
 }
 
 # _rp_await SECONDS COMMAND...: repeats it until it succeeds. Only the last attempt prints errors.

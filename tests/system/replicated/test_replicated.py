@@ -208,6 +208,17 @@ def test_forms_of_a_position(printed, position):
 
 
 @pytest.mark.parametrize(
+    ("position", "shown"),
+    [
+        ("42", "42"),
+        ("sid001:1-1798761600000002,a.org:1-7", "20270101000000.000002Z (sid001),a.org:1-7"),
+    ],
+)
+def test_a_message_has_the_time_of_a_csn(position, shown):
+    assert shell("playbooks/replicated/data.sh", '_rp_shown "$text"', position) == shown
+
+
+@pytest.mark.parametrize(
     ("log", "position"),
     [
         ("# [empty]", "empty"),
