@@ -10,14 +10,14 @@ from tests.system.contract.subjects.mariadb import MariaDB
 from tests.system.contract.subjects.mysql import MySQL
 from tests.system.contract.subjects.osmh import Osmh
 from tests.system.contract.subjects.postgres import Postgres
-from tests.system.contract.subjects.replicated import Bind
+from tests.system.contract.subjects.replicated import Bind, OpenLdap
 from tests.system.contract.subjects.service import Service
 from tests.system.contract.subjects.subject import Subject
 from tests.system.contract.subjects.valkey import Own, Valkey
 from tests.system.contract.subjects.xcat import Xcat
 
 SHIPPED = {kind.playbook: kind for kind in (Aws, Brest, Postgres, MariaDB, MySQL, Bind, Valkey, Service, Xcat, Osmh)}
-SUBJECTS: dict[str, type[Subject]] = SHIPPED | {"application": Application, "own": Own}
+SUBJECTS: dict[str, type[Subject]] = SHIPPED | {"application": Application, "own": Own, "openldap": OpenLdap}
 
 
 def cases_of(name: str) -> list[Case]:

@@ -167,6 +167,9 @@ class Series:
 
 
 def main(words: list[str]) -> int:
+    if any(word.startswith("-") for word in words):
+        print(__doc__)
+        return 2
     kinds = (PLAYBOOKS, FILE_SYSTEMS, tuple(COMMANDS))
     steps = [word for word in words if not any(word in kind for kind in (*kinds, ["continue"]))]
     cells = itertools.product(*([name for name in kind if name in words] or kind for kind in kinds))

@@ -8,14 +8,19 @@ import os
 import random
 import subprocess
 import sys
+import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 
 from tests.support.story import ROOT, VIP, until
+from tests.system.contract.hosts import call
 from tests.system.contract.observer import Observer
 from tests.system.contract.sites import Site, site
 from tests.system.contract.subjects.mariadb import query
 from tests.system.contract.subjects.mysql import MySQL
 
+LOGS = ROOT / "target/clusters"
 SEMI_SYNC = "plugin_load_add = semisync_source.so;semisync_replica.so\nrpl_semi_sync_replica_enabled = 1"
 
 
@@ -73,6 +78,21 @@ class Generated(MySQL):
     def write(self, number: int) -> None:
         # MySQL 8.0 tells the driver that autocommit is on, whatever its setting.
         query(VIP, f"insert into app.written values ({number})", "set autocommit = 1")
+
+    def initialize(self, node: str) -> None:
+        """An initialisation takes a quarter of a cluster's time, so later nodes get a copy of its result."""
+        kept = LOGS / "-".join(["mysql-data", *sorted({"8.0", "lower-case names"} & set(self.chosen))])
+        data = self.hosts.path(node, "/var/lib/mysql")
+        self.hosts.on(node, "install -d -o mysql -g mysql /run/mysqld /var/lib/mysql")
+        if kept.exists():
+            call("cp", "-aT", str(kept), str(data))
+        else:
+            self.hosts.on(node, "mysqld --initialize-insecure --skip-log-bin; rm /var/lib/mysql/auto.cnf")
+            with tempfile.TemporaryDirectory(dir=LOGS) as folder, suppress(OSError):
+                call("cp", "-a", str(data), folder)
+                # It fails if another node was quicker.
+                Path(folder, "mysql").rename(kept)
+        self.hosts.on(node, "systemctl -q enable --now mysql")
 
     def install(self) -> None:
         primary, *standbys = self.nodes
@@ -146,11 +166,11 @@ def play(chosen: dict[str, Option]) -> None:
 
 
 def main(seeds: str) -> int:
-    ends, logs, wrong = seeds.split("-"), ROOT / "target/clusters", 0
-    logs.mkdir(parents=True, exist_ok=True)
+    ends, wrong = seeds.split("-"), 0
+    LOGS.mkdir(parents=True, exist_ok=True)
     for seed in range(int(ends[0]), int(ends[-1]) + 1):
         # A process stays in the network of its hosts.
-        with (logs / f"mysql-{seed}.log").open("w") as log:
+        with (LOGS / f"mysql-{seed}.log").open("w") as log:
             command = [sys.executable, "-B", "-u", "-m", __spec__.name, "--inside", str(seed)]
             code = subprocess.run(command, cwd=ROOT, stdout=log, stderr=log, check=False).returncode
         wrong += code != 0

@@ -19,8 +19,11 @@ class MySQL(MariaDB):
     def sql(self, node: str, statements: str) -> str:
         return self.hosts.on(node, f'mysql -Ne "{statements}"')
 
+    def initialize(self, node: str) -> None:
+        self.hosts.on(node, INITIALIZE_MYSQL)
+
     def install(self) -> None:
-        in_parallel(lambda node: self.hosts.on(node, INITIALIZE_MYSQL), self.nodes)
+        in_parallel(self.initialize, self.nodes)
         table = "create database app; create table app.written (n int primary key)"
         self.sql(self.nodes[0], f"{table}; create user app; grant all on app.* to app")
 
