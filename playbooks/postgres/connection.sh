@@ -210,7 +210,7 @@ _pg_need_primary() {
   # Only a server that has answered can have refused the login.
   case $pg_x in
   *FATAL:* | *fe_sendauth*) echo "no primary lets $node replicate ($pg_x). To correct a password or an access rule: hawiz setup all" ;;
-  *) echo "no primary answers $node${pg_x:+ ($pg_x)}" ;;
+  *) echo "$node cannot connect to a primary${pg_x:+ ($pg_x)}" ;;
   esac >&2
   return 1
 }

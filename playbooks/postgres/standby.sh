@@ -246,7 +246,7 @@ _pg_is_standby() {
   elif [ $? != 1 ]; then return 126; fi
   if _pg_primary >/dev/null; then echo "$pg_told"; return 1; fi
   _pg_has_no_other_primary "" || return 126
-  echo "standby; no primary answers" >&2 # it can still take over
+  echo "not connected to a primary" >&2 # it can still take over
 }
 
 # _pg_replays: does this running standby replay all that it receives? Prints why not.

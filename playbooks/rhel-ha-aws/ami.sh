@@ -112,7 +112,7 @@ _aws_ami_billing() {
     *:0010* | *:1010*)
       echo "AWS, by the hour"
       if [ "$subscription" = rhsm ]; then double_bill "$launched_from" >&2; fi ;;
-    *) echo "Red Hat, by your own subscription" ;;
+    *) echo "through your own Red Hat subscription, not through AWS" ;;
   esac
 }
 

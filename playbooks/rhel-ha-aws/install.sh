@@ -49,7 +49,7 @@ _aws_node_billing() {
     *bp-6fa54006*)
       echo "AWS, by the hour"
       double_bill "$node" >&2 ;;
-    *) echo "Red Hat, by your own subscription" ;;
+    *) echo "through your own Red Hat subscription, not through AWS" ;;
   esac
 }
 

@@ -72,11 +72,11 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
             let has_check = matches!(&step.what, StepKind::Change(change) if change.done.is_some());
             let is_open = step.when.is_some() && seen.one(&step.instance, LookPurpose::When).is_none();
             let is_certain = is_likely && (is_lacking.is_some() || !has_check && !is_open);
-            preview.changes.push(
-                title
-                    + if is_certain { "" } else { ", if needed" }
-                    + &command.filter(|_| is_likely).unwrap_or_default(),
-            );
+            preview.changes.push(match is_likely {
+                true => title + if is_certain { "" } else { ", if needed" } + &command.unwrap_or_default(),
+                // An earlier change may still make its condition true.
+                false => format!("Probably skipped: {title}"),
+            });
             preview.is_needed |= is_likely && is_lacking.is_some_and(|look| look.node == node);
             preview.stops |= is_likely && stops_something(step);
         }

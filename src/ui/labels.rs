@@ -20,6 +20,11 @@ pub(super) fn node_name(place: &Location) -> Option<&str> {
     }
 }
 
+/// The node of an event, in which the control host is `here`.
+pub(super) fn node_of_event(node: &str) -> String {
+    if node == "here" { location(&Location::Here, None) } else { harmless(node).into_owned() }
+}
+
 /// The place where a step runs.
 pub(super) fn location(place: &Location, looks: Option<&Observations>) -> String {
     let now = |key: &str| looks.and_then(|l| l.values.get(key)).map(|v| v.to_display());

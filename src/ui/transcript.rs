@@ -11,7 +11,7 @@ mod summary;
 
 use self::fold::Fold;
 use self::steps::{LoopResults, PrintedFailure};
-use super::labels::{peer_mark, peer_status};
+use super::labels::{node_of_event, peer_mark, peer_status};
 use super::layout::{with_right_note, wrap_indented};
 use super::plain;
 use super::waiting::waiting_text;
@@ -156,7 +156,7 @@ impl Transcript {
         let (is_brief, is_listed) = (self.is_brief(), self.fold.as_ref().is_some_and(Fold::is_listed));
         match event {
             Event::StepStarted { title, node, .. } => {
-                self.current = Some((harmless(title).into_owned(), harmless(node).into_owned()));
+                self.current = Some((harmless(title).into_owned(), node_of_event(node)));
                 self.answers.clear();
                 true
             }
@@ -256,12 +256,12 @@ impl Transcript {
                 wrap_indented(&format!("  answered: {} ({})", harmless(answer), harmless(by)), width)
             }
             Event::StepIntent { title, node, attempt, .. } => {
-                self.current = Some((harmless(title).into_owned(), harmless(node).into_owned()));
+                self.current = Some((harmless(title).into_owned(), node_of_event(node)));
                 let attempt = if *attempt > 1 { format!(" {} attempt {attempt}", m.dot) } else { String::new() };
-                self.step_started(&harmless(title), &format!("{}{attempt}", harmless(node)))
+                self.step_started(&harmless(title), &format!("{}{attempt}", node_of_event(node)))
             }
             Event::UndoIntent { title, node, .. } => {
-                self.step_started(&format!("undo: {}", harmless(title)), &harmless(node))
+                self.step_started(&format!("undo: {}", harmless(title)), &node_of_event(node))
             }
             Event::AttemptFailed { .. } => self.attempt_failed(record),
             Event::UndoFinished { .. } => self.undo_finished(record),
@@ -392,7 +392,7 @@ impl Transcript {
             _ => symbols.doubt,
         };
         let left = format!("    {mark} {}: {}", plain::purpose(look.purpose), harmless(&look.title));
-        let mut out = self.paint(Emphasis::Dim, with_right_note(&left, &harmless(&look.node), self.style.width));
+        let mut out = self.paint(Emphasis::Dim, with_right_note(&left, &node_of_event(&look.node), self.style.width));
         out.extend(self.output_tail(&look.evidence, 4));
         out
     }

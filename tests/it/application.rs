@@ -218,7 +218,7 @@ fn systems_that_are_apart_are_not_healthy() {
     let cluster = active_on_a();
     hawiz(&cluster, "failover --only db --yes").exits_with(0).prints("web does not move");
     hawiz(&cluster, "status").exits_with(4).prints("db is on b, web is on a").prints("hawiz failover --to b");
-    cluster.hawiz_with(&["status"], &[("LANG", "C")]).exits_with(4).prints("!! HALF MOVED");
+    cluster.hawiz_with(&["status"], &[("LANG", "C")]).exits_with(4).prints("ERROR: HALF MOVED");
     hawiz(&cluster, "failover --yes").exits_with(4).prints("--to NODE");
     hawiz(&cluster, "failover --to b --yes").exits_with(0);
     hawiz(&cluster, "status").exits_with(0);

@@ -708,7 +708,7 @@ fn check_dry_run_and_status_say_it_with_the_same_table() {
     // A node that cannot be entered.
     let site = fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("it was written");
     cluster.write_file("hawiz.toml", &site.replace("[\"env\", \"NODE=a\", \"sh\"]", "[\"false\"]"));
-    cluster.hawiz(&["status"]).exits_with(7).prints("b is active; unknown: a");
+    cluster.hawiz(&["status"]).exits_with(7).prints("b is active, but the state of a is unknown");
     cluster.write_file("hawiz.toml", &site.replace("[\"env\", \"NODE=b\", \"sh\"]", "[\"false\"]"));
     cluster.hawiz(&GO).exits_with(4).prints("cannot reach b");
     cluster.playbook(&failover().replace("on = \"all\"\n", ""));

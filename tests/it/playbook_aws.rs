@@ -331,8 +331,8 @@ fn whoever_pays_aws_for_rhel_is_told_before_the_registration_and_public_addresse
     };
     for (products, said) in [
         ("[ \"bp-6fa54006\" ]", "AWS, by the hour\nwarning: AWS bills RHEL on ip-10-0-0-48 by the hour"),
-        ("[ \"bp-63a5400a\" ]", "Red Hat, by your own subscription\n"),
-        ("null", "Red Hat, by your own subscription\n"),
+        ("[ \"bp-63a5400a\" ]", "through your own Red Hat subscription, not through AWS\n"),
+        ("null", "through your own Red Hat subscription, not through AWS\n"),
     ] {
         let cluster = cluster_with("");
         add_program(&cluster, "curl", &metadata(products));

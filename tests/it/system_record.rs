@@ -418,7 +418,7 @@ fn a_node_that_does_not_answer_is_not_called_down_and_delays_nothing_else() {
     cluster.write_file("hawiz.toml", &[&site[..at], "via = [\"sleep\", \"600\"]", &site[end..]].concat());
     let ended = cluster.hawiz(&["status", "--timeout", "1"]).exits_with(7);
     assert!(ended.out.starts_with("? a is active since "), "{}", ended.out);
-    assert!(ended.out.contains("; unknown: b\n"), "{}", ended.out);
+    assert!(ended.out.contains(", but the state of b is unknown\n"), "{}", ended.out);
     ended.prints("b     unknown  cannot be reached: no answer within 1 s\n");
     let json = cluster.hawiz(&["status", "--timeout", "1", "--output", "json", "--exit-code-per-state"]).exits_with(24);
     assert!(json.out.contains("\"state\": \"peer-unknown\""), "{}", json.out);

@@ -122,7 +122,7 @@ impl ControlHost<'_> {
         match self.way {
             // Nobody can look at the dead node, so `status` never ends with 0.
             NodeAccess::Three => {
-                let unknown = format!("; unknown: {ABSENT}");
+                let unknown = format!("the state of {ABSENT} is unknown");
                 // What it owes stays owed until somebody can go there.
                 let its = format!("pending: {ABSENT} was not deactivated");
                 let owed = |l: &str| l.trim_start().starts_with("pending: ") && !l.contains(&its);

@@ -121,7 +121,7 @@ fn after_a_power_cut_in_the_middle_of_a_start_a_run_is_rolled_back_and_another_o
     lab.power("xcatmn2", "off");
     let ended = hawiz.wait().expect("a child of ours").code();
     assert!(matches!(ended, Some(6 | 7)), "something was changed, and the node is gone: {ended:?}");
-    lab.say(&["status"]).exits_with(7).prints("cannot tell which node is active; unknown: xcatmn2");
+    lab.say(&["status"]).exits_with(7).prints("cannot tell which node is active: the state of xcatmn2");
     // Nobody can prove that a dead node is inactive.
     lab.say(&["activate", "--on", "xcatmn1", "--yes"]).exits_with(4).prints("xcatmn2");
 

@@ -85,7 +85,10 @@ impl Situation {
             Some(match self.remedy(clean_up) {
                 Remedy::Run(Procedure::Activate) => (format!("keep {node}"), "No outage.".into()),
                 Remedy::Run(Procedure::Rejoin) => (format!("make {node} a standby"), self.follows(node)),
-                Remedy::Run(_) => (format!("deactivate {node}"), format!("Changes only {node}.")),
+                Remedy::Run(_) => (
+                    format!("deactivate {node}"),
+                    format!("Removes what is left of the service on {node}. Changes no other node."),
+                ),
                 Remedy::Close(_) => (format!("record that {node} is a standby"), "Changes only the record.".into()),
                 Remedy::Step => (
                     "settle a step".into(),
@@ -126,7 +129,7 @@ impl Situation {
     fn cost_of_failover(&self, from: &str, is_unplanned: bool) -> String {
         match (is_unplanned, self.active_node()) {
             (true, _) if !self.is_exclusive() => {
-                format!("Treats {from} as lost. Only what ran there moves to another node.")
+                format!("Continues without {from}. If it had a role or clients, another node takes them over.")
             }
             _ if !self.is_exclusive() => format!("Takes the service off {from}. The plan shows the steps."),
             (true, _) if self.is_replicated && self.silent().len() > 1 => {

@@ -43,7 +43,7 @@ impl Situation {
             }),
             (SystemState::PeerUnknown, false) => "all checks passed, but some details could not be read".into(),
             (SystemState::PeerUnknown, _) if unknown.is_empty() => but("some details could not be read"),
-            (SystemState::PeerUnknown, _) => format!("{active} is active{since}; unknown: {unknown}"),
+            (SystemState::PeerUnknown, _) => but(&format!("the state of {unknown} is unknown")),
             (SystemState::NoService, false) => "NO SERVICE".into(),
             (SystemState::NoService, true) => format!("NO SERVICE, although {active} is active{since}"),
             (SystemState::ServiceUnknown, false) => "the service state is unknown".into(),
@@ -62,7 +62,7 @@ impl Situation {
                     Some(Reach::Yes) => "the service answers; ",
                     _ => "",
                 };
-                format!("{service}cannot tell which node is active; unknown: {unknown}")
+                format!("{service}cannot tell which node is active: the state of {unknown} is unknown")
             }
             (SystemState::PartlyActive, _) if self.awaits_its_address() => but("does not have the virtual IP yet"),
             (SystemState::PartlyActive, _) if serves => {

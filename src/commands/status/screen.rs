@@ -1,6 +1,7 @@
 //! The text of `hawiz status`: the most important fact first, then each node, then the next command.
 
 use super::SystemStatus;
+use crate::load::relative_to_cwd;
 use crate::runner::check_results::{Detail, check_table, comparisons, failed_checks, unexplained};
 use crate::ui::layout::{without_numbers, wrap_indented};
 use crate::ui::report::command_lines;
@@ -15,6 +16,7 @@ use hawiz_core::plan::Reach;
 use hawiz_core::suggestion::{SuggestedCommand, if_off};
 use hawiz_playbook::sentences::Sentences;
 use std::io::IsTerminal;
+use std::path::Path;
 
 /// More inactive nodes share one row.
 const MAX_INACTIVE_ROWS: usize = 5;
@@ -35,11 +37,11 @@ impl Screen {
         let symbols = style.symbols();
         let (sign, ink) = match state {
             SystemState::Ok => (symbols.yes, Emphasis::Good),
-            // The word `NO` would deny the headline.
+            // The word `NO` would deny the headline, and `??` would not tell how serious it is.
             state if state.is_outage() || state == SystemState::CheckFailed => {
-                (if symbols.no.is_ascii() { "!!" } else { symbols.no }, Emphasis::Bad)
+                (if symbols.no.is_ascii() { "ERROR:" } else { symbols.no }, Emphasis::Bad)
             }
-            _ => (symbols.doubt, Emphasis::Doubt),
+            _ => (if symbols.no.is_ascii() { "WARNING:" } else { symbols.doubt }, Emphasis::Doubt),
         };
         // Lines for programs are not wrapped.
         let width = if std::io::stdout().is_terminal() { style.width } else { usize::MAX };
@@ -101,7 +103,7 @@ impl SystemStatus {
     /// What stands before the commands, and the tables after them.
     pub(super) fn findings(&self, style: &Style) -> (Screen, String) {
         let plan = &*self.loaded.shown();
-        let (mut screen, state) = (self.head(style, Sentences::default()), self.situation.state().0);
+        let (mut screen, state) = (self.head(style, Sentences::default(), None), self.situation.state().0);
         screen.add_blocked(self.situation.planned_failover().filter(|_| self.situation.has_roles).as_slice());
         let mut checks = String::new();
         if !self.loaded.plan.exclusive || style.verbose > 0 {
@@ -122,8 +124,10 @@ impl SystemStatus {
     /// The few lines that the wizard shows above its choices.
     pub(super) fn overview(&self, style: &Style) -> Screen {
         let plan = &*self.loaded.shown();
-        let (mut screen, situation) =
-            (self.head(style, Sentences::new(self.loaded.translation.as_deref())), &self.situation);
+        // The choices and the advice refer to this file.
+        let site_file = plan.sources.iter().find(|source| source.what == "site").map(|source| Path::new(&source.path));
+        let sentences = Sentences::new(self.loaded.translation.as_deref());
+        let (mut screen, situation) = (self.head(style, sentences, site_file), &self.situation);
         let mut faults = unexplained(plan, &self.inspection);
         // Other checks are false for the same cause, or the wizard offers their remedy.
         faults.retain(|_| situation.is_healthy() || !situation.is_exclusive());
@@ -136,17 +140,22 @@ impl SystemStatus {
     }
 
     /// The headline, each node, the service, and what runs have left.
-    fn head(&self, style: &Style, sentences: Sentences) -> Screen {
+    fn head(&self, style: &Style, sentences: Sentences, site_file: Option<&Path>) -> Screen {
         let (situation, state) = (&self.situation, self.situation.state().0);
         let is_waiting = state == SystemState::PartlyActive && situation.awaits_its_address();
-        let shown = if is_waiting { SystemState::Unknown } else { state };
+        let shown = match state {
+            _ if is_waiting => SystemState::Unknown,
+            SystemState::Unknown if situation.serves() == Some(Reach::No) => SystemState::NoService,
+            _ => state,
+        };
         let mut screen = Screen::new(shown, &sentences.translate(&situation.headline(&moment)), style);
         screen.sentences = sentences;
         let (width, identity) = (screen.width, self.loaded.plan.identity.as_ref());
-        if let Some(name) =
-            identity.filter(|identity| identity.part.is_none()).and_then(|identity| identity.name.as_ref())
-        {
-            screen.add(format!("system {name}"));
+        let name = identity.and_then(|identity| identity.name.as_ref()).map(|name| format!("system {name}"));
+        let site_file = site_file.map(|path| format!("site file {}", relative_to_cwd(path).display()));
+        let origin = Vec::from_iter(name.into_iter().chain(site_file)).join(", ");
+        if !origin.is_empty() && identity.is_none_or(|identity| identity.part.is_none()) {
+            screen.add(origin);
         }
         if self.loaded.plan.exclusive {
             self.node_table(style, width - 4).iter().for_each(|row| screen.add(row));

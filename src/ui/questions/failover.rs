@@ -5,7 +5,7 @@
 use super::QuestionRenderer;
 use crate::ui::bookkeeping::{self, is_folded};
 use crate::ui::labels::{location, title};
-use crate::ui::layout::{time_span, wrap_indented};
+use crate::ui::layout::{count, time_span, wrap_indented};
 use crate::ui::plan::status::{stage_done, stage_skipped};
 use crate::ui::plan::{StepStatus, remaining_text, step_status};
 use crate::ui::questions::gate::GateText;
@@ -200,7 +200,9 @@ fn way_back(plan: &Plan, rows: &[Row], folded: &[Row]) -> Vec<String> {
     let word = if numbers.len() > 1 { "steps" } else { "step" };
     let mut staying: Vec<String> = Vec::new();
     staying.extend((!numbers.is_empty()).then(|| format!("{word} {}", numbers.join(", "))));
-    staying.extend((others > 0).then(|| "some settings and hawiz's records".into()));
+    staying.extend(
+        (others > 0).then(|| format!("{others} of the {}", count(folded.len(), "further change", "further changes"))),
+    );
     vec![match numbers.len() + others {
         0 => "All steps can be rolled back.".into(),
         all if all == rows.len() + folded.len() => "A rollback would undo none of these steps.".into(),

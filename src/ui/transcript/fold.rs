@@ -4,6 +4,7 @@
 
 use crate::ui::Series;
 use crate::ui::bookkeeping::{is_bookkeeping, moves_service};
+use crate::ui::labels::node_of_event;
 use crate::ui::layout::{count, merge_titles};
 use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::records::event::{AnsweredBy, Event, Outcome};
@@ -106,7 +107,7 @@ impl Fold {
         let noticed = Vec::from_iter(self.changes.iter().filter(|made| made.is_noticed));
         let line = |of_node: &[&Made]| {
             let titles = Vec::from_iter(of_node.iter().map(|made| made.title.as_str()));
-            let node = if of_node[0].node == "here" { "this machine" } else { &of_node[0].node };
+            let node = node_of_event(&of_node[0].node);
             let groups = titles.chunk_by(|one, other| verb(one).is_some() && verb(one) == verb(other));
             format!("{}: {}", node, Vec::from_iter(groups.map(merge_titles)).join("; "))
         };

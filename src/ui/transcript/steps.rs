@@ -1,6 +1,7 @@
 //! The lines of steps: their start, failed attempts, results, captured values and output.
 
 use super::{Fold, Transcript};
+use crate::ui::labels::node_of_event;
 use crate::ui::layout::{count, merge_titles, with_right_note, wrap, wrap_indented};
 use crate::ui::report::time_of_day;
 use crate::ui::{Emphasis, plain};
@@ -70,7 +71,7 @@ impl Transcript {
         let m = self.style.symbols();
         let title = self.current.as_ref().map_or("a step".to_string(), |(title, _)| title.clone());
         let code = code.map(|c| format!("exit {c}"));
-        let mut notes = vec![harmless(node).into_owned()];
+        let mut notes = vec![node_of_event(node)];
         notes.extend((*of > 1).then(|| format!("attempt {attempt} of {of}")));
         notes.extend(code.clone());
         notes.extend(self.time_of_day(&record.utc));
@@ -100,7 +101,7 @@ impl Transcript {
             return Vec::new();
         }
         let title = format!("undo: {}", harmless(title));
-        let mut out = self.result(outcome, &title, &[harmless(node).into_owned()], 0, &record.utc);
+        let mut out = self.result(outcome, &title, &[node_of_event(node)], 0, &record.utc);
         out.extend(self.reason(outcome));
         match outcome {
             Outcome::Undone | Outcome::Skipped(_) => {
@@ -205,7 +206,7 @@ impl Transcript {
     fn node_note(&self, node: &str, answers: &[(String, LookAnswer)]) -> String {
         let m = self.style.symbols();
         if answers.len() < 2 {
-            return harmless(node).into_owned();
+            return node_of_event(node);
         }
         let all_equal = answers.iter().all(|(_, a)| *a == answers[0].1);
         let note = |(node, answer): &(String, LookAnswer)| match answer {

@@ -72,7 +72,8 @@ pub(super) fn next_steps(cx: &Context, verdict: Verdict, exit: Exit, service: &S
             out.extend(clean_ups.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
             if !clean_ups.is_empty() {
                 let is_away = clean_ups.iter().any(|d| cx.run.plan.lost_node() == Some(&d.node));
-                let purpose = if is_away { "when the lost node is back, clean up" } else { "finish the clean-up" };
+                let purpose =
+                    if is_away { "when the lost node is back, finish the failover" } else { "finish the clean-up" };
                 out.push(NextStep::command(purpose, SuggestedCommand::Settle));
             }
         }
