@@ -4,6 +4,7 @@
 
 use crate::Situation;
 use crate::situation::Role;
+use hawiz_core::data::{self, Relation};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
@@ -196,6 +197,21 @@ impl Situation {
             && has_history
             && self.moves_address
             && !self.is_replicated
+    }
+
+    /// Whether this node may have the right data, and the only primary may be a new installation: hawiz has activated no node yet,
+    /// and no address shows that clients use that primary.
+    pub fn is_rival_of_first_primary(&self, name: &str) -> bool {
+        let is_first = self.record.as_ref().is_none_or(|record| record.since.is_empty());
+        let primary = self.only_holder().and_then(|holder| self.node(holder));
+        let primary = primary.filter(|node| is_first && !(self.moves_address && node.has_address));
+        let rival = self.data_of(name).filter(|data| !data.is(data::Role::Standby));
+        let Some((primary, rival)) = primary.and_then(|node| self.data_of(&node.name)).zip(rival) else { return false };
+        match primary.position.relation_to(&rival.position) {
+            // A package makes such data on each new node.
+            Relation::Foreign => self.node(name).is_some_and(|node| !node.is_new),
+            relation => relation.lacks_writes(),
+        }
     }
 
     pub fn standbys(&self) -> Vec<&str> {

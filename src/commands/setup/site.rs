@@ -33,7 +33,10 @@ pub(super) fn set_up(
     }
     let mut actives = Vec::new();
     for (system, proposal) in systems.iter().zip(&all) {
-        let active = match proposal.active_node(&actives, &all) {
+        // Without a terminal, the activation refuses a node that lacks writes.
+        let is_open =
+            is_interactive() && proposal.nodes.iter().any(|node| proposal.situation.is_rival_of_first_primary(node));
+        let active = match proposal.active_node(&actives, &all).filter(|_| !is_open) {
             Some(node) => Some(node.to_string()),
             None => choose(system, &proposal.nodes)?,
         };

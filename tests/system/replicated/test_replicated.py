@@ -5,7 +5,8 @@ import subprocess
 import pytest
 
 from tests.support.cases import campaign, cases, in_python
-from tests.support.story import ROOT, ControlHost
+from tests.support.screen import Screen
+from tests.support.story import HAWIZ, ROOT, ControlHost
 
 SUBJECTS = {"bind": "bind", "openldap": "openldap", "mysql_8.0": "mysql 8.0", "mysql_8.4": "mysql 8.4"}
 COMMANDS = {
@@ -179,6 +180,22 @@ def test_init_tries_the_commands_that_read(pair, wrong, says):
     flags = [f"--set={name}={value}" for name, value in values.items()]
     pair.hawiz("init", "replicated", "--node=a=env sh", "--node=b=env sh", *flags, code=2, says=says)
     assert not pair.site.exists() and pair.roles() == ["primary", "standby"]
+
+
+def test_the_first_setup_asks_if_a_stopped_node_has_more_data_than_the_primary(pair):
+    pair.put(a=("down", 5), b=("primary", 0))
+    pair.set_input("follow", f"'{COMMANDS['follow']}; {COMMANDS['copy']}'")
+    assert "setup all" in str(pair.status()["next"][0])
+    screen = Screen([HAWIZ, "--state-dir", "state", "setup", "all"], pair.station, pair.environment)
+    try:
+        assert "Which node has the data" in screen.question()
+        screen.type("a\r")
+        while screen.question():
+            screen.type("y\r")
+    finally:
+        screen.kill()
+    assert pair.roles() == ["primary", "standby"], screen.text()
+    assert (pair.station / "a.serial").read_text() == "5\n"
 
 
 def shell(file, script, text):

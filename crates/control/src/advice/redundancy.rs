@@ -1,6 +1,6 @@
 //! The candidates that finish pending clean-ups, and make each other node a standby of the active one.
 
-use super::{Advice, CORRECT, Rank, ranked, wait};
+use super::{Advice, CORRECT, Rank, advice, ranked, wait};
 use crate::Situation;
 use crate::situation::{Node, Role};
 use hawiz_core::plan::Procedure;
@@ -55,12 +55,17 @@ impl Situation {
     fn restore_standby(&self, node: &Node) -> Vec<Advice> {
         let (name, has_setup) = (&node.name, self.has_procedure(Procedure::Setup));
         let set_up = || self.candidate(format!("Set up {name}"), self.command(Procedure::Setup, name));
+        let is_rival = self.is_rival_of_first_primary(name);
         let make = |procedure: Procedure| {
             let ways =
                 self.with_remedies(self.candidate(format!("Make {name} a standby"), self.command(procedure, name)));
-            Vec::from_iter(ways.into_iter().map(|way| way.recommended_if(!node.has_obstacle)))
+            Vec::from_iter(ways.into_iter().map(|way| way.recommended_if(!node.has_obstacle && !is_rival)))
         };
         match (&node.role, &node.lag) {
+            (Role::NoStandby { procedure }, _) if is_rival && has_setup => {
+                let choose = advice("Choose the node with the right data", crate::choices::set_up_all());
+                [vec![choose], make(procedure.clone())].concat()
+            }
             (Role::Stray { follows: true }, _) if has_setup => vec![set_up()],
             (Role::Stray { follows: true }, _) => make(Procedure::Rejoin),
             (Role::Stray { follows: false }, _) => {

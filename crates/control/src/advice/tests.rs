@@ -83,6 +83,7 @@ pub(crate) fn situation(text: &str) -> Situation {
             "full" => (it.alarms, it.nodes[0].has_obstacle) = (vec!["/srv on a is full".into()], true),
             "in-part" => it.answers_in_part = true,
             "stopped-link" => it.data.push(NodeData::read("b", "role standby\nlink stopped")),
+            "b-has-more" => it.data = vec![NodeData::read("a", "position empty"), NodeData::read("b", "position 5")],
             "restarted" => it.data.push(NodeData::read("b", "role standby\nlink restarted")),
             "third-off" => it.nodes.push(node(("c", '?'))),
             "of-rejoin" => {
@@ -177,6 +178,9 @@ fn each_situation_has_its_state_its_exit_code_and_its_commands() {
         ("NN run of-rejoin", NoActiveNode, 4, "activate --on a; activate --on b; rollback R"),
         ("AN run of-rejoin", UnfinishedRun, 4, "resume R; rollback R; run rejoin --on b"),
         ("AN run of-rejoin diverged", UnfinishedRun, 4, "run clone --on b; rollback R; resume R"),
+        ("AN setup diverged b-has-more", StandbyMissing, 4, "run clone --on b"),
+        ("AN setup diverged b-has-more new", StandbyMissing, 4, "setup all; run clone --on b"),
+        ("AN diverged b-has-more new", StandbyMissing, 4, "status; run clone --on b"),
         ("AS full", CheckFailed, 4, "status"),
         ("AN full", CheckFailed, 4, "status; run rejoin --on b"),
         ("AA conflict", SplitBrain, 4, "status"),
