@@ -73,7 +73,12 @@ _rp_read_role() {
 
 # _rp_answers ADDRESS: whether the server there takes writes. Before `setup`, a refused login must do as its answer.
 _rp_answers() {
-  if [ ! -s "$(_ms_password_file)" ]; then mysqladmin --no-defaults --host="$1" --port="$port" --connect-timeout=3 ping >/dev/null; return; fi
+  if [ ! -s "$(_ms_password_file)" ]; then
+    ms_said=$(mysqladmin --no-defaults --host="$1" --port="$port" --connect-timeout=3 ping 2>&1) && return
+    # Its last lines are general advice.
+    printf '%s\n' "$ms_said" | head -n 2 >&2
+    return 1
+  fi
   ms_said=$(_ms_there "$1" "select @@read_only") || return 1
   [ "$ms_said" = 0 ] || { echo "it is read-only" >&2; return 1; }
 }
