@@ -35,18 +35,17 @@ _ms_demote_and_list() {
     select 'set persist super_read_only = ON, read_only = ON;'"
 }
 
-# _ms_only_if CONDITION: prints statements that end the session with an error unless it is true.
-_ms_only_if() { echo "set @next = if($1, 'do 0', 'stop here'); prepare hawiz from @next"; }
-
 # _ms_make_primary -c STATEMENTS
-_ms_make_primary() { _rp_open_ports; _ms_promote_at_once "$2" || _rp_make_primary "$@"; }
+_ms_make_primary() { if _ms_promote_at_once "$2"; then _rp_open_ports; else _rp_make_primary "$@"; fi; }
 
 # _ms_promote_at_once STATEMENTS: in one session, for a standby without semi-synchronous commits that has applied its relay log.
+# `prepare` ends the session with an error if the condition before it is false.
 _ms_promote_at_once() {
-  _ms_sql "$(_ms_only_if "@@port = $port and @@read_only
+  _ms_sql "set @next = if(@@port = $port and @@read_only
       and exists(select 1 from performance_schema.replication_connection_configuration where host <> '')
-      and not exists(select 1 from information_schema.plugins where plugin_name like 'rpl_semi_sync%')");
-    stop replica io_thread; set @all = $(_ms_received); $(_ms_only_if "wait_for_executed_gtid_set(@all, 0.2) = 0"); $1" 2>/dev/null &&
+      and not exists(select 1 from information_schema.plugins where plugin_name like 'rpl_semi_sync%'), 'do 0', 'stop here');
+    prepare hawiz from @next; stop replica io_thread; set @all = $(_ms_received);
+    set @next = if(wait_for_executed_gtid_set(@all, 0.2) = 0, 'do 0', 'stop here'); prepare hawiz from @next; $1" 2>/dev/null &&
     _ms_keep_promotion
 }
 
