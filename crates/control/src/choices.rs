@@ -187,7 +187,7 @@ impl Situation {
             if matches!(way.command, Command::Failover { .. }) {
                 choices.push(self.choice_of(&way));
             } else if advice.iter().chain(&blocked).all(|known| known.command != way.command) {
-                choices.push(self.choice_of(&Advice { purpose: "Before the service can move".into(), ..way }));
+                choices.push(self.choice_of(&Advice { purpose: "Required before a failover".into(), ..way }));
             }
         }
         if can_move && is_served && !self.is_exclusive() && !self.has_roles {

@@ -9,7 +9,13 @@ use hawiz_core::plan::{DOWN, Reach, ServiceAnswer};
 impl Situation {
     /// `moment`: writes a time of UTC for the operator.
     pub fn headline(&self, moment: &dyn Fn(&str) -> String) -> String {
-        let (holders, unknown) = (self.holders(), self.unknown().join(", "));
+        let holders = self.holders();
+        let unknown = match self.unknown().as_slice() {
+            [others @ .., last] if !others.is_empty() => {
+                format!("the states of {} and {last} are unknown", others.join(", "))
+            }
+            nodes => format!("the state of {} is unknown", nodes.concat()),
+        };
         let active = holders.join(" and ");
         let [since, down] = [self.active_since(), self.down_since()]
             .map(|time| time.map(|time| format!(" since {}", moment(time))).unwrap_or_default());
@@ -26,7 +32,7 @@ impl Situation {
             (SystemState::PendingCleanUp, _) => but("a clean-up is pending"),
             (SystemState::UnfinishedRun, _) => but("a run is not finished"),
             (SystemState::RunInProgress, _) if holders.is_empty() && !self.unknown().is_empty() => {
-                format!("a run is in progress; the state of {} is unknown", self.unknown().join(", "))
+                format!("a run is in progress; {unknown}")
             }
             (SystemState::RunInProgress, _) if holders.is_empty() => {
                 format!("a run is in progress; no node is active{down}")
@@ -42,8 +48,8 @@ impl Situation {
                 None => "a standby is missing",
             }),
             (SystemState::PeerUnknown, false) => "all checks passed, but some details could not be read".into(),
-            (SystemState::PeerUnknown, _) if unknown.is_empty() => but("some details could not be read"),
-            (SystemState::PeerUnknown, _) => but(&format!("the state of {unknown} is unknown")),
+            (SystemState::PeerUnknown, _) if self.unknown().is_empty() => but("some details could not be read"),
+            (SystemState::PeerUnknown, _) => but(&unknown),
             (SystemState::NoService, false) => "NO SERVICE".into(),
             (SystemState::NoService, true) => format!("NO SERVICE, although {active} is active{since}"),
             (SystemState::ServiceUnknown, false) => "the service state is unknown".into(),
@@ -62,7 +68,7 @@ impl Situation {
                     Some(Reach::Yes) => "the service answers; ",
                     _ => "",
                 };
-                format!("{service}cannot tell which node is active: the state of {unknown} is unknown")
+                format!("{service}cannot tell which node is active: {unknown}")
             }
             (SystemState::PartlyActive, _) if self.awaits_its_address() => but("does not have the virtual IP yet"),
             (SystemState::PartlyActive, _) if serves => {
@@ -154,5 +160,11 @@ mod tests {
     fn a_silent_node_may_be_active_during_a_run() {
         let headline = situation("?S working").headline(&|time| time.into());
         assert_eq!(headline, "a run is in progress; the state of a is unknown");
+    }
+
+    #[test]
+    fn several_silent_nodes_are_named_in_the_plural() {
+        let headline = situation("?? working").headline(&|time| time.into());
+        assert_eq!(headline, "a run is in progress; the states of a and b are unknown");
     }
 }
