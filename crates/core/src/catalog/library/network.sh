@@ -258,12 +258,16 @@ address_at() {
 each_place_of() {
   # ADDRESS COMMAND...: the command with `ADDRESS/PREFIX dev DEV` for each
   # interface that has it
-  _places=$(address_list "$1")
+  _places=$(address_list "$1") _read=now
   shift
   printf '%s\n' "$_places" | while read -r _i _dev _f _cidr _rest; do
     [ -n "$_cidr" ] || continue
     case $_rest in 'peer '*) _rest=${_rest#peer }; _cidr="$_cidr peer ${_rest%% *}" ;; esac
-    (address_at "$_cidr" "$_dev" || exit 0; set -f; "$@" $_cidr dev "$_dev")
+    # Clients wait for this. The kernel removes no other address with a secondary
+    # one, so it needs no second check if it was read just now
+    (case $_read:$_rest in now:*' secondary '*) ;; *) address_at "$_cidr" "$_dev" || exit 0 ;; esac
+      set -f; "$@" $_cidr dev "$_dev")
+    _read=earlier
   done
 }
 address_back() {
