@@ -61,6 +61,8 @@ _ms_has_known_source() {
 # _rp_can_promote: fails if the promotion would not end, and warns of events that would not run.
 _rp_can_promote() {
   if _rp_is down; then _guard_is_possible || _ms_refuse "MySQL is down on $node, and has no unit. Start it"; return; fi
+  # A primary needs no promotion, and its binary log gives no answer while a commit is blocked.
+  [ "$rp_role" != primary ] || return 0
   _ms_is_supported || return
   _ms_sql "select concat('warning: the event ', event_schema, '.', event_name, ' does not run on $node. After the failover: ALTER EVENT ... ENABLE')
     from information_schema.events where status like '%SIDE_DISABLED';
@@ -90,6 +92,30 @@ _ms_has_no_long_write() {
       ' s. Wait for it, or: KILL ', processlist_id)
     from performance_schema.metadata_locks join performance_schema.threads on thread_id = owner_thread_id
     where object_type = 'GLOBAL' and lock_type = 'INTENTION_EXCLUSIVE' and processlist_time >= 5 limit 1") || return 126
+  _ms_refuse "$ms_said"
+}
+
+# _ms_takes_writes: fails if a commit would not be acknowledged. A long statement also passes through the states of a wait, so
+# a client counts as blocked only if nothing is committed for a second.
+_ms_takes_writes() {
+  ms_waiting="from information_schema.processlist where time >= 5
+    and (state rlike '^Waiting for (commit lock|global read lock|handler commit|semi-sync ACK|disk space)'
+      or time >= 10 and state like 'Waiting for table % lock' and info rlike '^[[:space:]]*(insert|update|delete|replace)')"
+  ms_said=$(_ms_sql "use performance_schema; set @before = @@global.gtid_executed; do sleep(exists(select 1 $ms_waiting));
+    select coalesce(if(@@read_only, 'it is read-only', null),
+      if(@@global.transaction_read_only, 'transactions are read-only (transaction_read_only)', null),
+      (select concat('connection ', processlist_id, ' holds the global read lock') from metadata_locks join threads on thread_id = owner_thread_id
+        where object_type = 'GLOBAL' and lock_type = 'SHARED' and lock_status = 'GRANTED' limit 1),
+      (select 'commits wait for a semi-synchronous standby, and none is connected' from
+        (select * from global_variables union all select * from global_status) v where variable_name rlike '^rpl_semi_sync_(source|master)_'
+        having sum(variable_name rlike '_(enabled|status|wait_no_(replica|slave))\$' and variable_value = 'ON'
+          or variable_name like '%timeout' and variable_value + 0 > 30000 or variable_name like '%clients' and variable_value = '0') = 5),
+      (select concat('nothing is committed, and connection ', id, ' has been blocked for ', time, ' s: ', state,
+          if(state like '%handler commit', '. After a full disk, MySQL tries again within a minute', ''))
+        $ms_waiting and @before = @@global.gtid_executed order by time desc limit 1), '')") || {
+    if _rp_is down >/dev/null; then echo "it is down" >&2; return 1; fi
+    return 126
+  }
   _ms_refuse "$ms_said"
 }
 

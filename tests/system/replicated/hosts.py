@@ -206,6 +206,32 @@ def semi_synchronous_commits_return_to_the_only_node_with_their_plugin(it: Clust
     assert it.subject.sql(source, "show status like 'Rpl_semi_sync_source_status'").endswith("ON")
 
 
+def blocked_writes_are_no_service(it: Cluster) -> None:
+    source, *standbys = it.roles()
+    it.hosts.on(source, "mysql -e 'flush tables with read lock; do sleep(600)' >/dev/null 2>&1 &")
+    holder = "select id from information_schema.processlist where state = 'User sleep'"
+    until(lambda: it.subject.sql(source, holder), "the lock is taken")
+    it.hawiz("status", code=4, says="holds the global read lock")
+    it.subject.sql(source, f"kill {it.subject.sql(source, holder)}")
+
+    it.subject.sql(source, "set global rpl_semi_sync_source_timeout = 3600000")
+    for node in standbys:
+        it.subject.sql(node, "stop replica")
+    it.subject.sql(source, "flush local binary logs")
+    clients = "show status like 'Rpl_semi_sync_source_clients'"
+    until(lambda: it.subject.sql(source, clients).endswith("\t0"), "the standbys are disconnected")
+    it.hawiz("status", code=4, says="commits wait for a semi-synchronous standby")
+    for node in standbys:
+        it.subject.sql(node, "start replica")
+    it.roles()
+
+    make_room = it.subject.fill_disk(source, it.observer.write)
+    it.hosts.resize_disk(source)
+    it.hawiz("status", code=4, says="After a full disk")
+    make_room()
+    it.roles()
+
+
 def what_a_how_to_leaves_out_is_named(it: Cluster) -> None:
     source, target, _ = it.roles()
     unlogged = "set global super_read_only = 0; set sql_log_bin = 0"
@@ -251,6 +277,7 @@ OF_ONE = {
     MySQL: [
         the_relay_log_is_applied_before_the_promotion,
         semi_synchronous_commits_and_tls_move,
+        blocked_writes_are_no_service,
         semi_synchronous_commits_return_to_the_only_node_with_their_plugin,
         unsupported_servers_are_refused_by_name,
     ],
