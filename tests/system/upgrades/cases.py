@@ -103,8 +103,8 @@ def setup_needs_no_outage_and_no_full_copy(hosts: Pair) -> None:
     hosts.await_writes()
     before, received = traces(), hosts.received(hosts.standby)
     if hosts.playbook == "xcat":
-        # Its `setup` leaves a node inactive and needs the virtual IP. This renews what it has installed.
-        hosts.hawiz("setup", hosts.standby, "--yes", code=4)
+        # Its `setup` leaves a node inactive, so the active node only gets its boot guard renewed.
+        hosts.hawiz("setup", hosts.standby, "--yes")
         for node in hosts.kind.nodes:
             hosts.hawiz("run", "boot-guard", "--on", node, "--yes")
     elif hosts.playbook == "application":
