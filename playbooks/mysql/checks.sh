@@ -96,7 +96,8 @@ _ms_has_no_long_write() {
 }
 
 # _ms_takes_writes: fails if a commit would not be acknowledged. A long statement also passes through the states of a wait, so
-# a client counts as blocked only if nothing is committed for a second.
+# a client counts as blocked only if nothing is committed for a second. Semi-synchronous commits block if five rows agree: the
+# plugin is enabled, is on, waits without a standby, has a long timeout, and has no standby.
 _ms_takes_writes() {
   ms_waiting="from information_schema.processlist where time >= 5
     and (state rlike '^Waiting for (commit lock|global read lock|handler commit|semi-sync ACK|disk space)'

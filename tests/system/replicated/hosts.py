@@ -214,6 +214,17 @@ def blocked_writes_are_no_service(it: Cluster) -> None:
     it.hawiz("status", code=4, says="holds the global read lock")
     it.subject.sql(source, f"kill {it.subject.sql(source, holder)}")
 
+    it.subject.sql(source, "set global transaction_read_only = 1")
+    it.hawiz("status", code=4, says="transactions are read-only")
+    it.subject.sql(source, "set global transaction_read_only = 0")
+
+    it.hosts.on(source, "mysql -e 'do sleep(600)' >/dev/null 2>&1 &")
+    until(lambda: it.subject.sql(source, holder), "a client is connected")
+    it.subject.sql(source, f"set global max_connections = {len(standbys) + 1}")
+    it.hawiz("status", code=4, says="Too many connections")
+    it.subject.sql(source, "set global max_connections = default")
+    it.subject.sql(source, f"kill {it.subject.sql(source, holder)}")
+
     it.subject.sql(source, "set global rpl_semi_sync_source_timeout = 3600000")
     for node in standbys:
         it.subject.sql(node, "stop replica")
