@@ -50,6 +50,6 @@ _ms_create_accounts() {
 _rp_note_leftovers() {
   ms_data=$(_rp_noted data)
   [ -n "$ms_data" ] || return 0
-  echo "warning: the replication needs the account hawiz_replication and the role in mysqld-auto.cnf. ${ms_data}hawiz-gtids can be deleted" >&2
+  echo "warning: keep the account hawiz_replication and the read-only settings in mysqld-auto.cnf. ${ms_data}hawiz-gtids can be deleted" >&2
   _guard_note_kept "${ms_data%/}.before-clone-*"
 }

@@ -283,10 +283,10 @@ _kv_is_standby() {
         *WRONGPASS*/* | *NOAUTH*/*) echo "the primary rejects its password. Give requirepass and masterauth one value on all nodes"; return 1 ;;
       esac
     fi
-    echo "connection $kv_link"
+    echo "its replication link is $kv_link"
     return 0
   fi
-  echo "connection to $kv_from $kv_link"
+  echo "its replication link to $kv_from is $kv_link"
   kv_all=$(_kv_primaries)
   if [ -z "$vip" ] && [ -n "$kv_all" ]; then
     # Without a virtual IP, a standby that missed a failover stays with the former primary.

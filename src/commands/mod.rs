@@ -140,7 +140,7 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
     let site = |inputs: &InputArgs| LoadedSite::read(common, inputs).map(|site| Box::leak(Box::new(site)));
     let no_values = &InputArgs::default();
     // After a refusal, and after a failover that leaves a node to be brought back, the operator needs the next command.
-    let advise = |site: &LoadedSite, args: &RunArgs, is_failover: bool, result: CommandResult| {
+    let advise = |site: &LoadedSite, args: &RunArgs, failover: Option<&FailoverArgs>, result: CommandResult| {
         let leaves_work = || {
             site.systems
                 .iter()
@@ -148,14 +148,14 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
                 .any(|playbook| playbook.roles().is_some() || playbook.own_standby().is_some())
         };
         result.inspect(|exit| {
-            if !args.dryrun && (*exit == Exit::NotReady || *exit == Exit::Ok && is_failover && leaves_work()) {
-                status::print_advice(site);
+            if !args.dryrun && (*exit == Exit::NotReady || *exit == Exit::Ok && failover.is_some() && leaves_work()) {
+                status::print_advice(site, *exit == Exit::NotReady && failover.is_some_and(|roles| !roles.unplanned));
             }
         })
     };
     let run = |procedure: Procedure, args: &RunArgs| {
         let site = site(&args.set)?;
-        advise(site, args, false, procedure::run(site, &procedure, args))
+        advise(site, args, None, procedure::run(site, &procedure, args))
     };
     let result = match command {
         Command::Wizard => wizard::run(common, status::overview),
@@ -169,7 +169,7 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
         Command::Deactivate(args) => run(Procedure::Deactivate, &args),
         Command::Failover { target, roles, rollback_after, go } => {
             let (site, roles) = (site(&go.set)?, FailoverArgs { to: roles.to.or(target), ..roles });
-            advise(site, &go, true, failover::run(site, &roles, rollback_after, &go))
+            advise(site, &go, Some(&roles), failover::run(site, &roles, rollback_after, &go))
         }
         Command::Drill(args) => drill::run(site(&args.set)?, &args),
         Command::Setup { nodes, finish, go } => setup::run(site(&go.set)?, &nodes, finish, &go, |site, roles| {

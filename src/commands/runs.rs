@@ -13,9 +13,11 @@ use crate::ui::table::{Overflow, table};
 use crate::ui::term::TermView;
 use crate::ui::{Style, View, report};
 use hawiz_core::escape;
+use hawiz_core::plan::Procedure;
 use hawiz_core::plan::application::whole_run;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::actor::user_of;
+use hawiz_core::records::event::Verdict;
 use hawiz_core::records::service_time::ServiceTime;
 use hawiz_core::signal::Interrupts;
 use hawiz_core::suggestion::SuggestedCommand;
@@ -25,7 +27,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// The characters of a name in the table.
-const LONGEST_NAME: usize = 18;
+const LONGEST_NAME: usize = 24;
 
 pub(super) fn list(common: &GlobalArgs, most: Option<usize>, all_sites: bool) -> CommandResult {
     let state_dir = common.state_dir()?;
@@ -83,13 +85,20 @@ fn print_table(runs: &[RunSummary], state_dir: &Path, style: &Style) {
     let row = |run: &RunSummary| {
         let system = run.system.identity.as_ref().and_then(|identity| identity.part.as_ref());
         let system = system.map(|part| format!("{}: ", part.name)).unwrap_or_default();
-        let what = format!("{system}{} {}", run.procedure, run.target.as_deref().unwrap_or_default());
+        let to = if run.procedure == Procedure::Failover && run.target.is_some() { " to" } else { "" };
+        let what = format!("{system}{}{to} {}", run.procedure, run.target.as_deref().unwrap_or_default());
         let (what, by) = (
             escape::truncate(what.trim(), LONGEST_NAME, more),
-            escape::truncate(user_of(&run.who), LONGEST_NAME / 2, more),
+            escape::truncate(user_of(&run.who), LONGEST_NAME / 3, more),
         );
         let why = run.problem.clone().or(run.comment.clone()).unwrap_or_default();
-        vec![local_time(&run.started), what.into(), run.status(), outage(run), by.into(), why]
+        let result = match run.verdict {
+            None if run.problem.is_none() => "unfinished".into(),
+            Some(Verdict::NotReady) if run.problem.is_none() => "refused".into(),
+            Some(Verdict::Declined) if run.problem.is_none() => "cancelled".into(),
+            _ => run.status(),
+        };
+        vec![local_time(&run.started), what.into(), result, outage(run), by.into(), why]
     };
     let headings = ["WHEN", "WHAT", "RESULT", "DOWN", "BY", "WHY"].map(String::from).to_vec();
     let rows: Vec<Vec<String>> = std::iter::once(headings).chain(runs.iter().map(row)).collect();
@@ -98,6 +107,10 @@ fn print_table(runs: &[RunSummary], state_dir: &Path, style: &Style) {
         lines.push(format!("not finished: {}", SuggestedCommand::resume(&journal::short_id(state_dir, &run.id))));
     }
     lines.dedup_by(|one, other| one == other && one.starts_with("not finished"));
+    let signs = [('>', "at least"), ('~', "estimated"), ('!', "longer than the target")];
+    let used = signs.iter().filter(|(sign, _)| runs.iter().any(|run| outage(run).contains(*sign)));
+    let legend = Vec::from_iter(used.map(|(sign, meaning)| format!("{sign} {meaning}")));
+    lines.extend((!legend.is_empty()).then(|| format!("Downtime: {}", legend.join(", "))));
     lines.push("The ids of the runs: --output plain".into());
     print(&(lines.join("\n") + "\n"));
 }

@@ -60,7 +60,7 @@ fn deactivate_jointly(site: &LoadedSite, systems: &[&System], node: Option<&str>
             && situation.procedures_for(&clean_up.node, procedure.clone()).len() == 1
         {
             let loaded = files.load_plan(procedure, Some(clean_up.node.clone()), None)?;
-            args.comment = Some(format!("pending clean-up of run {}", whole_run(&clean_up.run)));
+            args.comment = Some(format!("clean-up after run {}", whole_run(&clean_up.run)));
             run.systems.push(SystemPlan { files, loaded, fleet: None });
         }
     }
@@ -113,7 +113,7 @@ fn settle(system: &System, node: Option<&str>, args: &RunArgs, reason: Option<&s
         if !situation.work.clean_ups.contains(&clean_up) {
             continue;
         }
-        let comment = Some(format!("pending clean-up of run {}", clean_up.run));
+        let comment = Some(format!("clean-up after run {}", clean_up.run));
         let args = RunArgs { comment, ..args.clone() };
         let is_back = reason.is_none() && reachable.contains(&clean_up.node);
         if let Some(active) =

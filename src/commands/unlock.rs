@@ -127,8 +127,10 @@ fn release(
         return Ok(());
     };
     fleet.syslog(node, &format!("unlocked by {actor}: {reason}; it was held by {holder}"));
-    let before = if is_interactive() { String::new() } else { format!("; it was held by {holder}") };
-    print_wrapped(&format!("{node} is unlocked{before}"));
+    print_wrapped(&match is_interactive() {
+        true => format!("hawiz's lock on {node} is released"),
+        false => format!("{node} is unlocked; it was held by {holder}"),
+    });
     // The old run cannot begin another step from here on.
     let running = finish_running_steps(&mut fleet, node, &run, &titles, action)?;
     for title in &running {
@@ -182,7 +184,7 @@ fn unlock_warning(node: &str, holder: &str, work: &LeftoverWork) -> Vec<String> 
     if work.running.is_empty() && work.claimed.is_empty() {
         lines.push("  no step of that run is running there now".into());
     }
-    lines.push("  That run may still be alive. Make sure that its hawiz process has ended, or may be stopped.".into());
+    lines.push("  That run may still be alive. Make sure that it has ended, or is safe to abort.".into());
     lines
 }
 

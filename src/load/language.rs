@@ -26,7 +26,7 @@ const BUILTIN_TRANSLATIONS: [(&str, &str, &str); 3] = [
 ];
 
 /// Follows the name of a playbook in the binary, where a plan lists its sources.
-pub(super) const BUILTIN_SUFFIX: &str = " (in hawiz)";
+pub(crate) const BUILTIN_SUFFIX: &str = " (in hawiz)";
 
 /// Name and text of a translation. Returns `None` if the playbook has none in this language.
 fn read_translation(playbook: &str, language: &str) -> Result<Option<(String, Vec<u8>)>, Fatal> {

@@ -150,7 +150,7 @@ fn step_lines(step: &Step, looks: &[&LookTaken], inspection: &Inspection, style:
                 (_, answer) => symbol(answer),
             };
             let line = format!("  {symbol} {title}  {}", escape_line(&look.evidence));
-            format!("{}\n", line.trim_end())
+            wrap_indented(line.trim_end(), style.line_width()).join("\n") + "\n"
         }
         several => {
             let sign = |look: &LookTaken| match is_rightly_false(step, look, inspection) {
@@ -163,7 +163,10 @@ fn step_lines(step: &Step, looks: &[&LookTaken], inspection: &Inspection, style:
             let room =
                 style.width.saturating_sub(several.iter().map(|l| display_width(&l.node) + 4).sum::<usize>() + 4);
             let padding = " ".repeat(TITLE_WIDTH.min(room).saturating_sub(display_width(&title)));
-            let mut lines = format!("  {title}{padding}  {row}\n");
+            let mut lines = match display_width(&title) > room && style.line_width() != usize::MAX {
+                true => format!("  {title}\n      {row}\n"),
+                false => format!("  {title}{padding}  {row}\n"),
+            };
             let is_cause = |look: &LookTaken| {
                 step.on_failure == OnFailure::Continue
                     && !step.is_change()

@@ -75,7 +75,7 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
             preview.changes.push(match is_likely {
                 true => title + if is_certain { "" } else { ", if needed" } + &command.unwrap_or_default(),
                 // An earlier change may still make its condition true.
-                false => format!("Probably skipped: {title}"),
+                false => format!("Not expected to run: {title}"),
             });
             preview.is_needed |= is_likely && is_lacking.is_some_and(|look| look.node == node);
             preview.stops |= is_likely && stops_something(step);
@@ -180,7 +180,7 @@ pub(crate) fn ask(common: &GlobalArgs, args: &RunArgs, command: &str) -> Result<
             return Ok(None);
         }
         (args.answer.yes, args.answer.is_agreed) = (true, true);
-        args.comment.get_or_insert_with(|| format!("agreed to as a part of `hawiz {command}`"));
+        args.comment.get_or_insert_with(|| format!("part of `hawiz {command}`"));
     }
     Ok(Some(args))
 }

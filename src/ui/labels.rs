@@ -119,13 +119,15 @@ fn join_notes(stage: &Stage, gate: &str, looks: Option<&Observations>, dot: &str
     let join = |parts: [&str; 2], separator: &str| {
         parts.into_iter().filter(|s| !s.is_empty()).collect::<Vec<_>>().join(separator)
     };
-    join([&join([&owner, gate], " "), &places.join(", ")], &format!(" {dot} "))
+    // After the gate, a bare name would read as the one who is asked.
+    let on = if gate.is_empty() || places.is_empty() { "" } else { "on " };
+    join([&join([&owner, gate], " "), &format!("{on}{}", places.join(", "))], &format!(" {dot} "))
 }
 
 /// Whether another node is inactive, and how that is known. `age` follows the proof: ` just now`.
 pub(super) fn peer_status(node: &str, status: &PeerStatus, age: &str) -> String {
     match status {
-        PeerStatus::LookedAt => format!("{node} is inactive (checked{age})"),
+        PeerStatus::LookedAt => format!("{node} is not the active node (checked{age})"),
         PeerStatus::Attested => format!("{node} is inactive (attested by an operator{age})"),
         PeerStatus::Fenced(by) => format!("{node} is inactive (its power was cut{age}: {by})"),
         PeerStatus::Active(why) => format!("{node} IS ACTIVE: {why}"),

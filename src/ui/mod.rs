@@ -178,6 +178,10 @@ impl Style {
     pub fn plain(width: usize, ascii: bool) -> Style {
         Style { width, ascii, colours: false, verbose: 0, live: false }
     }
+    /// The width for lines on stdout that programs may read: these are wrapped only on a terminal.
+    pub fn line_width(&self) -> usize {
+        if std::io::stdout().is_terminal() { self.width } else { usize::MAX }
+    }
     /// The abilities of this process's stderr. `NO_COLOR`, `TERM=dumb`, the locale and `ACCESSIBLE` (no progress lines, for
     /// screen readers) restrict them.
     pub fn stderr(colour: ColorMode, verbose: i8) -> Style {

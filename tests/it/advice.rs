@@ -141,7 +141,7 @@ fn a_refused_command_gives_way_to_its_remedy_and_that_to_a_person() {
     types(&cluster, &["run", "rejoin", "--on", "b", "--yes"], &[]).exits_with(4).prints("refill --on b");
     cluster.write_file("w/b.full", "");
     has_commands(&cluster, &["status"], &["run refill --on b", "run rejoin --on b"]);
-    types(&cluster, &[], &[(LIST, "q")]).prints("Needs a person").prints("There is room").prints("(blocked)");
+    types(&cluster, &[], &[(LIST, "q")]).prints("Manual action needed").prints("There is room").prints("(blocked)");
 }
 
 #[test]

@@ -123,7 +123,7 @@ fn a_source_that_cannot_be_reached_is_left_to_an_unplanned_failover() {
     let ended = cluster.hawiz(&PLANNED).exits_with(4);
     assert!(failure_reason(&ended).starts_with("cannot reach a: "), "{}", ended.out);
     assert!(
-        failure_reason(&ended).ends_with("\nif it is gone:  hawiz failover --from a --to b --unplanned"),
+        failure_reason(&ended).ends_with("\nif a is lost:  hawiz failover --from a --to b --unplanned"),
         "{}",
         ended.out
     );
@@ -199,7 +199,7 @@ fn a_dry_run_shows_what_is_sent_to_the_fence_agent_and_asks_for_no_secret() {
     assert_eq!(
         stage,
         "\
-Cut the power of a                         asks you to type a · this machine
+Cut the power of a                      asks you to type a · on this machine
   Whatever still runs on a ends at once, and what it has not written is lost.
   → Cut the power of a (fence_test 1)                                deadline 2s
     run     fence_test

@@ -226,7 +226,7 @@ fn a_report_has_each_attempt_and_verifies_its_records() {
     let starts = whole["steps"].as_array().unwrap().iter().filter(|step| step["title"] == "Start");
     assert_eq!(starts.map(|step| &step["outcome"]).collect::<Vec<_>>(), ["failed", "done"]);
     assert!(whole["headline"].as_str().unwrap().contains("done, after 1 failure; "), "{whole}");
-    cluster.hawiz(&["report"]).prints("The journal is verified").prints("a is inactive (checked)");
+    cluster.hawiz(&["report"]).prints("The journal is verified").prints("a is not the active node (checked)");
     let junit = cluster.hawiz(&["report", "--format", "junit"]).prints("earlier attempt: failed").out;
     assert!(!junit.contains("<failure") && junit.matches("name=\"Start\"").count() == 1, "{junit}");
     let journal = cluster.dir.join("here/runs").join(&cluster.runs()[0]).join("journal.jsonl");
@@ -245,7 +245,7 @@ fn the_history_has_outage_operator_and_reason() {
     let rows: Vec<Vec<&str>> =
         table.lines().map(|line| line.split("  ").filter(|cell| !cell.is_empty()).map(str::trim).collect()).collect();
     assert_eq!(rows[0], ["WHEN", "WHAT", "RESULT", "DOWN", "BY", "WHY"]);
-    assert_eq!([rows[2][1], rows[2][2], rows[2][5]], ["failover b", "completed", "there"]);
+    assert_eq!([rows[2][1], rows[2][2], rows[2][5]], ["failover to b", "completed", "there"]);
     assert!(table.lines().all(|line| line.chars().count() <= 80), "{table}");
     assert_eq!(cluster.hawiz(&["runs", "-n", "1"]).out.lines().count(), 1);
     assert_eq!(report(&cluster, &["--since", "1d"], 0)["failovers"][0]["comment"], "there");

@@ -221,7 +221,7 @@ fn the_readme_shows_the_wizard_and_its_choices_restore_the_service() {
     power("off");
     let (screens, code) = wizard(&["\r", "y\r", "q"]);
     let last = screens.last().expect("the last screen");
-    assert!(code == Some(7) && last.contains("Needs a person: bring alpha back"), "{last}");
+    assert!(code == Some(7) && last.contains("Manual action needed: bring alpha back"), "{last}");
     assert!(last.contains("failover --from alpha --unplanned"), "{last}");
     power("on");
     let (after, code) = wizard(&[&["\r"][..], &["y\r"; 4]].concat());

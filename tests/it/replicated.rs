@@ -61,7 +61,7 @@ fn file(cluster: &TestCluster, path: &str) -> bool {
 fn after_a_power_cut() -> TestCluster {
     let cluster = cluster(PLAYBOOK);
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
-    cluster.hawiz(&["run", "rejoin", "--on", "b", "--yes"]).exits_with(0).prints("b: a standby");
+    cluster.hawiz(&["run", "rejoin", "--on", "b", "--yes"]).exits_with(0).prints("b: now a standby");
     cluster.write_file("off", "");
     cluster.hawiz(&["failover", "--from", "a", "--to", "b", "--unplanned", "--attest", "a", "--yes"]).exits_with(0);
     std::fs::remove_file(cluster.dir.join("off")).expect("our own file");

@@ -89,7 +89,7 @@ fn a_run_whose_control_host_is_lost_is_resumed_by_another_and_the_first_does_not
     let freed =
         hawiz_on_second_host(&cluster, &["unlock", "a", "--reason", "its host burnt down", "--wait"]).exits_with(0);
     assert!(
-        freed.out.starts_with("a is unlocked; it was held by ") && freed.out.contains(", last heard of "),
+        freed.out.starts_with("a is unlocked; it was held by ") && freed.out.contains(", last heartbeat "),
         "{}",
         freed.out
     );

@@ -294,7 +294,7 @@ fn another_control_host_finds_over_ssh_what_the_first_has_left_and_what_its_reco
     let standing = second.lock_status("n", None).expect("it can be reached");
     let (run, who) = standing.holder.expect("it is held");
     assert!(
-        run == "r" && who.starts_with("me@here, pid 1, run r, since 2") && who.contains(", last heard of "),
+        run == "r" && who.starts_with("me@here, pid 1, run r, since 2") && who.contains(", last heartbeat "),
         "{who}"
     );
     let name = hawiz_nodes::session::claim_name("n", &running);

@@ -87,7 +87,7 @@ impl Situation {
                 Remedy::Run(Procedure::Rejoin) => (format!("make {node} a standby"), self.follows(node)),
                 Remedy::Run(_) => (
                     format!("deactivate {node}"),
-                    format!("Removes what is left of the service on {node}. Changes no other node."),
+                    format!("Runs the steps that stop the service on {node}. Changes no other node."),
                 ),
                 Remedy::Close(_) => (format!("record that {node} is a standby"), "Changes only the record.".into()),
                 Remedy::Step => (
@@ -102,7 +102,7 @@ impl Situation {
 
     fn follows(&self, node: &str) -> String {
         let outage = if self.state().0.is_outage() { "Does not end the outage." } else { "No outage." };
-        format!("{outage} Writes that only {node} has are not merged, and clients lose them.")
+        format!("{outage} If {node} has writes that the active node lacks, clients will not see them again.")
     }
 
     fn cost_of_activation(&self, node: &str, attest: &[String]) -> String {

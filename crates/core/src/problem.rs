@@ -82,7 +82,7 @@ impl Exit {
             Exit::Usage => "usage, playbook or inputs wrong; nothing ran",
             Exit::Declined => "declined; nothing changed",
             Exit::NotReady => "not ready: a check refused, or answers are missing; nothing changed",
-            Exit::Locked => "another run holds the lock, or took it",
+            Exit::Locked => "another run holds the lock, or has taken it over",
             Exit::Stopped => "stopped or failed after something changed; resumable",
             Exit::Unknown => "a step's outcome is unknown",
             Exit::Degraded => "done, but steps failed or were skipped",

@@ -178,7 +178,8 @@ fn summary(plan: &Plan, inspection: &Inspection, observations: &Observations, st
         (_, Some(target)) => format!(" {target}"),
         _ => String::new(),
     };
-    let mut lines = vec![format!("{}{roles}: {}", escape_line(plan.procedure.as_str()), escape_line(&plan.heading()))];
+    let mut lines =
+        vec![format!("Checks for {}{roles}: {}", escape_line(plan.procedure.as_str()), escape_line(&plan.heading()))];
     if inspection.passed > 0 {
         let passed = count(inspection.passed as usize, "check passed", "checks passed");
         lines.push(format!("  {} {passed}", style.paint(Emphasis::Good, symbols.yes)));
@@ -189,12 +190,16 @@ fn summary(plan: &Plan, inspection: &Inspection, observations: &Observations, st
     }
     let later = checks_during_run(plan, observations);
     for title in later.iter().take(MAX_LATER) {
-        lines.push(format!("  {} {}  (checked during the run)", symbols.not_yet, escape_line(title)));
+        lines.push(format!("  {} {}  (not checked yet)", symbols.not_yet, escape_line(title)));
     }
     if later.len() > MAX_LATER {
-        lines.push(format!("  {} {} more are checked during the run", symbols.not_yet, later.len() - MAX_LATER));
+        lines.push(format!(
+            "  {} {} more can be checked only during the run",
+            symbols.not_yet,
+            later.len() - MAX_LATER
+        ));
     }
-    lines.iter().map(|line| format!("{line}\n")).collect()
+    lines.iter().flat_map(|line| wrap_indented(line, style.line_width())).map(|line| line + "\n").collect()
 }
 
 /// The titles of the checks that can only be true after a change.

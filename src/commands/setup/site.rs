@@ -131,7 +131,7 @@ fn show(system: &System, proposal: &mut Proposal, active: &str, args: &RunArgs) 
     // An adoption asks for less than `setup`, so the check afterwards may still miss something.
     match proposal.procedure {
         _ if is_needed => {}
-        Procedure::Adopt => print_wrapped("the nodes are adopted already"),
+        Procedure::Adopt => print_wrapped("the nodes are already managed by hawiz"),
         _ => print_wrapped("the nodes are already set up"),
     }
     Ok(is_needed)

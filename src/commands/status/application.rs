@@ -2,7 +2,7 @@
 
 use super::SiteStatus;
 use super::json::next_steps;
-use super::screen::{Screen, moment};
+use super::screen::{Screen, moment, shown_state};
 use hawiz_control::application::Placement;
 use hawiz_control::state::SystemState;
 use serde_json::{Value, json};
@@ -26,7 +26,9 @@ impl SiteStatus<'_> {
         if !self.site.is_application() {
             return parts.remove(0);
         }
-        let mut screen = Screen::new(self.state, &self.headline(), &self.style);
+        let first = &self.situations[self.first];
+        let state = if self.state == first.state().0 { shown_state(first) } else { self.state };
+        let mut screen = Screen::new(state, &self.headline(), &self.style);
         self.site.systems.iter().zip(parts).for_each(|(system, part)| screen.add_system(system.name(), part));
         screen
     }

@@ -166,7 +166,8 @@ fn commands(advice: Vec<Advice>, site: Option<&str>) -> Vec<(String, String)> {
 }
 
 /// Adds the advice to the last lines of a run on a terminal. The wizard shows it itself.
-pub(super) fn print_advice(site: &LoadedSite) {
+/// `is_refused_switchover`: the result of a planned failover whose source is lost already names the unplanned one.
+pub(super) fn print_advice(site: &LoadedSite, is_refused_switchover: bool) {
     let common = &site.common;
     if common.in_wizard || common.quiet || output_format(common) != OutputFormat::Term {
         return;
@@ -178,7 +179,12 @@ pub(super) fn print_advice(site: &LoadedSite) {
         return;
     };
     let first = overall_advice(&status.situations, status.first).into_iter().next();
-    if let Some(advice) = first.filter(|it| it.rank == Rank::Recommended && it.command != SuggestedCommand::Nodes) {
+    let is_news = |command: &SuggestedCommand| match command {
+        SuggestedCommand::Nodes => false,
+        SuggestedCommand::Failover { unplanned: true, attest, .. } => !is_refused_switchover || !attest.is_empty(),
+        _ => true,
+    };
+    if let Some(advice) = first.filter(|it| it.rank == Rank::Recommended && is_news(&it.command)) {
         print_wrapped(&format!("  Recommended now. {}:", advice.purpose));
         print(&format!(
             "{}\n",

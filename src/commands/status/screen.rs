@@ -43,11 +43,9 @@ impl Screen {
             }
             _ => (if symbols.no.is_ascii() { "WARNING:" } else { symbols.doubt }, Emphasis::Doubt),
         };
-        // Lines for programs are not wrapped.
-        let width = if std::io::stdout().is_terminal() { style.width } else { usize::MAX };
         Screen {
             lines: vec![format!("{} {}", style.paint(ink, sign), escape_line(headline))],
-            width,
+            width: style.line_width(),
             sentences: Sentences::default(),
         }
     }
@@ -89,6 +87,15 @@ impl Screen {
                 self.lines.extend(command_lines(&escape_line(&command), 6, width));
             }
         }
+    }
+}
+
+/// The state that the sign of a headline stands for.
+pub(super) fn shown_state(situation: &Situation) -> SystemState {
+    match situation.state().0 {
+        SystemState::PartlyActive if situation.awaits_its_address() => SystemState::Unknown,
+        SystemState::Unknown if situation.serves() == Some(Reach::No) => SystemState::NoService,
+        state => state,
     }
 }
 
@@ -142,13 +149,7 @@ impl SystemStatus {
     /// The headline, each node, the service, and what runs have left.
     fn head(&self, style: &Style, sentences: Sentences, site_file: Option<&Path>) -> Screen {
         let (situation, state) = (&self.situation, self.situation.state().0);
-        let is_waiting = state == SystemState::PartlyActive && situation.awaits_its_address();
-        let shown = match state {
-            _ if is_waiting => SystemState::Unknown,
-            SystemState::Unknown if situation.serves() == Some(Reach::No) => SystemState::NoService,
-            _ => state,
-        };
-        let mut screen = Screen::new(shown, &sentences.translate(&situation.headline(&moment)), style);
+        let mut screen = Screen::new(shown_state(situation), &sentences.translate(&situation.headline(&moment)), style);
         screen.sentences = sentences;
         let (width, identity) = (screen.width, self.loaded.plan.identity.as_ref());
         let name = identity.and_then(|identity| identity.name.as_ref()).map(|name| format!("system {name}"));

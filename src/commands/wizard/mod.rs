@@ -134,7 +134,7 @@ fn choose(common: &GlobalArgs, offer: &Offer, sentences: &Sentences) -> Result<A
         }
     }
     if let Some(repair) = &offer.for_person {
-        print_wrapped(&sentences.translate(&format!("Needs a person: {repair}.")));
+        print_wrapped(&sentences.translate(&format!("Manual action needed: {repair}.")));
     }
     let item = |(at, Choice { label, cost, action }): (usize, &Choice)| {
         let is_recommended = at == 0 && offer.choices[0].action != Action::Leave;

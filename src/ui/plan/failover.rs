@@ -97,10 +97,10 @@ impl TextWriter<'_> {
             }
             if let Some(instead) = plan.failover.as_ref().and_then(|f| f.instead.as_deref()) {
                 let way = match instead.fence_of(&proof.node) {
-                    Some(fence) => format!("its power is cut ({})", fence.by),
-                    None => "you attest that it is off".to_string(),
+                    Some(fence) => format!("cutting its power ({})", fence.by),
+                    None => "you confirm that it is powered off".to_string(),
                 };
-                self.prose(2, &format!("If {node} stops answering, hawiz offers to continue unplanned: {way}."));
+                self.prose(2, &format!("If {node} stops answering, hawiz offers to continue without it, after {way}."));
             }
             return;
         }

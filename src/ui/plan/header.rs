@@ -3,6 +3,7 @@
 //! Invariant: the totals are counted from the lines above them ([`super::status`]).
 
 use super::text::TextWriter;
+use crate::load::language::BUILTIN_SUFFIX;
 use crate::ui::Emphasis;
 use crate::ui::bookkeeping;
 use crate::ui::labels::assignment;
@@ -27,9 +28,12 @@ impl TextWriter<'_> {
             None => self.prose(0, "No node was contacted."),
         }
         let sources = plan.sources.iter().filter(|source| self.is_whole() || !source.path.ends_with(".sh"));
-        let read: Vec<String> = sources.map(|s| format!("{} {}", s.what, s.path)).collect();
+        let read = Vec::from_iter(sources.map(|source| match self.is_whole() {
+            true => format!("{} {}", source.what, source.path),
+            false => source.path.replace(BUILTIN_SUFFIX, " (built in)"),
+        }));
         if !read.is_empty() {
-            self.prose(0, &format!("Read: {}", read.join(", ")));
+            self.prose(0, &format!("Files read: {}", read.join(", ")));
         }
         if self.style.verbose > 0 && !plan.about.is_empty() {
             self.prose(0, &plan.about);
@@ -98,12 +102,12 @@ impl TextWriter<'_> {
         let (changes, checks) = match self.looks {
             None => (t.changes.to_string(), t.not_yet.to_string()),
             Some(_) => (
-                counts(&[(t.changes, "to make"), (t.already, "already done")]),
+                counts(&[(t.changes, "to make"), (t.already, "already in place")]),
                 counts(&[
                     (t.passed, "passed"),
                     (t.refused, "failed"),
                     (t.unknown, "unknown"),
-                    (t.not_yet, "during the run"),
+                    (t.not_yet, "left for the run"),
                 ]),
             ),
         };

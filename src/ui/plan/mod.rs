@@ -38,7 +38,10 @@ pub enum PlanFormat {
 /// Prints the plan, with `looks` as a dry run. Returns bytes, because values in `sh` need not be UTF-8.
 pub fn render(plan: &Plan, looks: Option<&Observations>, format: PlanFormat, style: &Style) -> Vec<u8> {
     match format {
-        PlanFormat::Text => TextWriter::new(plan, looks, style).print().into_bytes(),
+        PlanFormat::Text => {
+            let looks = looks.map(|looks| status::with_early_values(plan, looks));
+            TextWriter::new(plan, looks.as_ref(), style).print().into_bytes()
+        }
         PlanFormat::Md => self::markdown::render(&data::with_comparison(plan), looks).into_bytes(),
         PlanFormat::Sh => self::shell::render(&data::with_comparison(plan)),
         PlanFormat::Json => json(plan, looks),

@@ -224,3 +224,20 @@ pub(crate) fn proof_state(step: &Step, looks: Option<&Observations>) -> StepStat
         _ => StepStatus::Doubt("could not be checked".into()),
     }
 }
+
+/// The answer of an early check has the values that the run will capture at its turn. Otherwise it asks again.
+pub(crate) fn with_early_values(plan: &Plan, looks: &Observations) -> Observations {
+    let mut looks = looks.clone();
+    let early = plan.preflight_set();
+    for step in plan.steps().filter(|step| (step.only_early || early.has(step)) && !step.capture.is_empty()) {
+        let answers: Vec<_> = looks.of(&step.instance, LookPurpose::Check).map(|look| look.looked.clone()).collect();
+        let [answer] = answers.as_slice() else { continue };
+        let words: Vec<&str> = answer.evidence.split_whitespace().collect();
+        if answer.answer == LookAnswer::Yes && words.len() == step.capture.len() {
+            for ((_, key), word) in step.capture.iter().zip(words) {
+                looks.values.entry(key.clone()).or_insert_with(|| word.into());
+            }
+        }
+    }
+    looks
+}

@@ -128,7 +128,7 @@ impl<'a> TextWriter<'a> {
             self.steps(steps, nodes, true, true);
         }
         for address in plan.ipv4_addresses().into_iter().filter(|_| plan.closing.is_some()) {
-            self.prose(2, &format!("If another node also has {address}, that node announces it."));
+            self.prose(2, &format!("If a second node has {address} too, that one announces it by ARP."));
         }
     }
 

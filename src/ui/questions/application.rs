@@ -1,10 +1,11 @@
 //! The one question for the systems of an application: all their changes, in the order in which they are made.
 
 use super::QuestionRenderer;
-use super::failover::{Row, consequences, remaining_changes, with_early_values, without_repeats};
+use super::failover::{Row, consequences, remaining_changes, without_repeats};
 use super::gate::GateText;
 use crate::ui::layout::wrap_indented;
 use crate::ui::plan::remaining_text;
+use crate::ui::plan::status::with_early_values;
 use crate::ui::{Observations, Style};
 use hawiz_core::escape::escape_line as harmless;
 use hawiz_core::plan::{Gate, Plan, Stage, Step, StepKind, Undo};

@@ -6,13 +6,13 @@ use super::QuestionRenderer;
 use crate::ui::bookkeeping::{self, is_folded};
 use crate::ui::labels::{location, title};
 use crate::ui::layout::{count, time_span, wrap_indented};
-use crate::ui::plan::status::{stage_done, stage_skipped};
+use crate::ui::plan::status::{stage_done, stage_skipped, with_early_values};
 use crate::ui::plan::{StepStatus, remaining_text, step_status};
 use crate::ui::questions::gate::GateText;
 use crate::ui::short::{Known, beside_or_below};
 use crate::ui::{Observations, Style};
 use hawiz_core::escape::{display_width, escape_line as harmless};
-use hawiz_core::plan::{Gate, LookAnswer, LookPurpose, Plan, Stage, Step, Undo};
+use hawiz_core::plan::{Gate, Plan, Stage, Step, Undo};
 use hawiz_core::records::event::PeerStatus;
 use std::time::Duration;
 
@@ -84,23 +84,6 @@ impl Row<'_> {
     pub fn is_folded(&self) -> bool {
         is_folded(self.plan, self.step, Some(self.looks))
     }
-}
-
-/// The answer of an early check has the values that the run will capture at its turn. Otherwise it asks again.
-pub(super) fn with_early_values(plan: &Plan, looks: &Observations) -> Observations {
-    let mut looks = looks.clone();
-    let early = plan.preflight_set();
-    for step in plan.steps().filter(|step| (step.only_early || early.has(step)) && !step.capture.is_empty()) {
-        let answers: Vec<_> = looks.of(&step.instance, LookPurpose::Check).map(|look| look.looked.clone()).collect();
-        let [answer] = answers.as_slice() else { continue };
-        let words: Vec<&str> = answer.evidence.split_whitespace().collect();
-        if answer.answer == LookAnswer::Yes && words.len() == step.capture.len() {
-            for ((_, key), word) in step.capture.iter().zip(words) {
-                looks.values.entry(key.clone()).or_insert_with(|| word.into());
-            }
-        }
-    }
-    looks
 }
 
 fn headline(plan: &Plan, earlier: &[Duration]) -> String {

@@ -5,12 +5,12 @@
 //! Invariant: the changes stand in the order in which they run. Those that clients notice are left out last.
 
 use super::QuestionRenderer;
-use super::failover::with_early_values;
 use crate::ui::bookkeeping::is_bookkeeping;
 use crate::ui::labels::{location, places, stage_places, terminal_note, title};
 use crate::ui::layout::{count, merge_titles, with_right_note, wrap_indented};
 use crate::ui::plan::status::NOT_CHECKED;
 use crate::ui::plan::status::proofs;
+use crate::ui::plan::status::with_early_values;
 use crate::ui::plan::{StepStatus, stage_text, step_status};
 use crate::ui::short::{Known, beside_or_below};
 use crate::ui::{Observations, Style};

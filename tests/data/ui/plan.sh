@@ -390,7 +390,7 @@ test -L /tftpboot
 ) </dev/null; }
 hawiz_check script:plain 0 2
 
-# === 2 · Take the address   [Admin] asks first · xcatmn2
+# === 2 · Take the address   [Admin] asks first · on xcatmn2
 # gate: continue?
 hawiz_stage 'Take the address'
 
@@ -417,7 +417,7 @@ ip addr add 10.5.106.7/8 brd + dev eth0 label eth0:0 && arping -q -U -c 3 -I eth
 hawiz_change script:plain '' 30 2 1 3 '0'
 hawiz_result_6=$hawiz_result
 
-# === 3 · Start the services   [xCAT] asks first · xcatmn2
+# === 3 · Start the services   [xCAT] asks first · on xcatmn2
 #     xCAT's own order: the database first.
 # gate: continue?
 hawiz_stage 'Start the services'
@@ -490,7 +490,7 @@ setif eth0:0
 hawiz_change script:plain '' 30 2 1 3 '0'
 hawiz_result_11=$hawiz_result
 
-# === 4 · The point of no return   asks you to type node3 · xcatmn2
+# === 4 · The point of no return   asks you to type node3 · on xcatmn2
 # gate: continue? the answer is: node3
 hawiz_stage 'The point of no return'
 

@@ -70,7 +70,7 @@ fn whoever_meets_a_lock_is_told_for_how_long_its_holder_has_been_silent() {
         let mut said = |line: String| {
             fs::write(&heard, line).expect("ours");
             let Ok(LockResult::Held(who)) = second.lock("n", "other", "m", "you") else { panic!("{}", w.shell) };
-            who.split_once(", last heard of ").expect("it is told").1.to_string()
+            who.split_once(", last heartbeat ").expect("it is told").1.to_string()
         };
         let boot = &hello.boot;
         for (ago, words) in [(185, "3 min ago"), (7200, "2 h ago"), (400_000, "4 days ago")] {
@@ -78,7 +78,7 @@ fn whoever_meets_a_lock_is_told_for_how_long_its_holder_has_been_silent() {
                 assert_eq!(said(format!("{boot} {}\n", now - ago)), words, "{}", w.shell);
             }
         }
-        assert_eq!(said("another-boot 5\n".into()), "before the node was rebooted", "{}", w.shell);
+        assert_eq!(said("another-boot 5\n".into()), "before this node rebooted", "{}", w.shell);
         // Each step and each check counts; whatever is wrong with the note, nothing else is.
         first.look("n", &sent("true"), SOON).expect("a session");
         assert!(fs::read_to_string(&heard).expect("it is there").starts_with(boot), "{}", w.shell);

@@ -37,7 +37,7 @@ def the_adoption_stops_nothing(hosts: Hosts) -> None:
     before = hosts.on(NODES[0], PROCESSES)
     assert active(hosts) == NODES and hosts.on(NODES[0], PROCESSES) == before
     hosts.hawiz("status", says="xcatmn1 is active")
-    hosts.hawiz("setup", "all", "--finish", "--yes", says="the nodes are adopted already")
+    hosts.hawiz("setup", "all", "--finish", "--yes", says="the nodes are already managed by hawiz")
     hosts.refuses(NODES[1], "systemctl start xcatd", "dependency")
 
 

@@ -32,7 +32,7 @@ VARYING = [
     # A slow machine repeats checks, and says for whom it waits. The journal has the gates and the changes.
     (r"(?m)^INFO - (?!(\w+: )?run ).*\n|^.*(no answer yet from|was active and is lost).*\n", ""),
     # The length of the folder's name decides where this line is wrapped.
-    (r"(?s)Read: .*?playbook\.toml", lambda found: " ".join(found[0].split())),
+    (r"(?s)Files read: .*?playbook\.toml", lambda found: " ".join(found[0].split())),
     (r"(?<=, by )[^\s)]+", "OPERATOR"),
     (r"(\d{4}-\d\d-\d\d[T ]|[A-Z][a-z]{2} )?\d\d:\d\d(:[\d.]+)?(Z| UTC)?", "TIME"),
     (r"\b[0-9a-f]{12,}(-[0-9a-f]{12})?", "DIGEST"),

@@ -15,7 +15,7 @@ from tests.system.wizard.sites import Site, site
 def lose_the_active_node(hosts: Site, says: tuple[str, ...]) -> str:
     """The node is silent already. Returns its name."""
     lost = hosts.active
-    wizard(hosts, 7, ("$ hawiz failover", *says, "Done and verified", f"Needs a person: bring {lost} back"))
+    wizard(hosts, 7, ("$ hawiz failover", *says, "Done and verified", f"Manual action needed: bring {lost} back"))
     hosts.has_moved()
     return lost
 
@@ -66,13 +66,13 @@ def the_service_has_crashed(hosts: Site) -> None:
 
 def the_disk_of_the_active_node_is_full(hosts: Site) -> None:
     with hosts.full_disk():
-        wizard(hosts, 4, ("Needs a person: correct this:", "is full"))
+        wizard(hosts, 4, ("Manual action needed: correct this:", "is full"))
     hosts.is_healthy()
 
 
 def the_standby_is_dead_and_returns(hosts: Site) -> None:
     hosts.power(hosts.standby, "off")
-    wizard(hosts, 7, (f"Needs a person: bring {hosts.standby} back",))
+    wizard(hosts, 7, (f"Manual action needed: bring {hosts.standby} back",))
     assert hosts.serves()
     hosts.reboot(hosts.standby)
     wizard(hosts)
@@ -111,7 +111,7 @@ def both_nodes_are_active(hosts: Site) -> None:
     hosts.on(hosts.standby, hosts.kind.second_start)
     until(lambda: hosts.status()["state"] == "split-brain", "both are active")
     facts = [f"{node}: {text}" for node in hosts.kind.nodes for text in hosts.kind.writes]
-    wizard(hosts, says=("SPLIT BRAIN", *facts, "Needs a person: decide", f"$ hawiz deactivate --on {hosts.standby}"))
+    wizard(hosts, says=("SPLIT BRAIN", *facts, "Manual action needed: decide", f"$ hawiz deactivate --on {hosts.standby}"))
     hosts.is_healthy()
 
 
@@ -157,7 +157,7 @@ def the_server_is_stopped_by_a_signal(hosts: Site) -> None:
     screen = start(hosts)
     text = follow(screen)
     hosts.on(hosts.active, f"systemctl kill -s CONT {hosts.kind.unit}")
-    assert screen.code in (4, 7) and "Needs a person" in text and "kill -CONT" in text and "serves clients" not in text
+    assert screen.code in (4, 7) and "Manual action needed" in text and "kill -CONT" in text and "serves clients" not in text
     hosts.is_healthy()
 
 
@@ -178,7 +178,7 @@ def the_service_does_not_start_again(hosts: Site) -> None:
 
 def the_standby_may_no_longer_replicate(hosts: Site) -> None:
     hosts.on(hosts.active, f"{PSQL} -c 'alter role replicator nologin' -c 'select pg_terminate_backend(pid) from pg_stat_replication'")
-    wizard(hosts, 4, ("a standby is not ready", "not permitted to log in", "Needs a person"))
+    wizard(hosts, 4, ("a standby is not ready", "not permitted to log in", "Manual action needed"))
     hosts.on(hosts.active, f"{PSQL} -c 'alter role replicator login'")
     until(lambda: hosts.attempt("status")[0] == 0, "it streams again")
 

@@ -30,7 +30,10 @@ impl Situation {
         // A run that goes on releases its own locks.
         let goes_on = work.run.as_ref().is_some_and(|run| run.ways_on != WaysOn::NewRun);
         for node in work.locks.iter().filter(|lock| !lock.is_own || !goes_on).map(|lock| &lock.node) {
-            all.push(advice(format!("If that run has ended, unlock {node}"), Command::Unlock(node.clone())));
+            all.push(advice(
+                format!("If the run that has locked {node} has ended, unlock it"),
+                Command::Unlock(node.clone()),
+            ));
         }
         if let Some(run) = work.run.as_ref().filter(|run| run.ways_on != WaysOn::NewRun) {
             let mut ways = self.ways_of(run);

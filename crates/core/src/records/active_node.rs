@@ -111,7 +111,7 @@ pub fn find_active_node(
             let all = seen.chain(unseen).collect::<Vec<_>>().join("; ");
             let hint = match last {
                 Some(last) if unplanned => return Ok(last.to_string()),
-                Some(last) => failover(format!("{last} was activated last; if it is gone"), last, true),
+                Some(last) => failover(format!("{last} was activated last; if it is lost"), last, true),
                 None => "name it with --from NODE".into(),
             };
             refusal(format!("cannot tell which node is the source: {all}"), hint)
@@ -175,7 +175,7 @@ pub fn check_failover(plan: &Plan, statuses: &PeerStatuses, last: Option<&str>) 
         Some(PeerStatus::CannotTell(why) | PeerStatus::Alive(why)) => {
             return refusal(
                 format!("{from} cannot be checked: {why}"),
-                Hint::command("if it is gone", SuggestedCommand::failover(Some(from), Some(to), true)),
+                Hint::command(format!("if {from} is lost"), SuggestedCommand::failover(Some(from), Some(to), true)),
             );
         }
         _ => match active.first() {

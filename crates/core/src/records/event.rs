@@ -135,7 +135,7 @@ impl Verdict {
             Verdict::Degraded => "done, but steps failed or were skipped",
             Verdict::Declined => "declined; nothing was changed",
             Verdict::NotReady => "not ready; nothing was changed",
-            Verdict::Locked => "another run holds the lock, or took it",
+            Verdict::Locked => "another run holds the lock",
             Verdict::Stopped => "stopped; changes made so far are still in place",
             Verdict::Failed => "failed; changes made so far are still in place",
             Verdict::Unknown => "the outcome of a step is unknown",

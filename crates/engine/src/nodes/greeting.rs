@@ -86,7 +86,7 @@ impl Nodes<'_> {
             nodes.iter().zip(&greetings).find_map(|(n, greeting)| Some((n.clone(), greeting.as_ref().err()?.clone())));
         if let Some((node, why)) = unreachable {
             if let Some(command) = self.unplanned_failover_from(run, &node) {
-                run.add_hint(Hint::command("if it is gone", command));
+                run.add_hint(Hint::command(format!("if {node} is lost"), command));
             } else if run.can_switch_to_unplanned(&node) {
                 self.ask_about_silent_source(run, &node, &why)?;
                 greetings = self.greet_nodes(run, nodes)?;

@@ -184,10 +184,10 @@ fn node_summaries(
                 format!("inactive; {DEGRADED}")
             }
             (Procedure::Rejoin | Procedure::Clone, Verdict::Completed, true) if plan.closing_standby().is_some() => {
-                "a standby".to_string()
+                "now a standby".to_string()
             }
             (Procedure::Rejoin | Procedure::Clone, Verdict::Degraded, true) if plan.closing_standby().is_some() => {
-                format!("a standby, but {DEGRADED}")
+                format!("now a standby, but {DEGRADED}")
             }
             _ if steps.iter().any(|s| s.is_still_changed()) => changes_on_node(cx, &n.name),
             _ if steps.iter().any(|s| s.undone.is_some()) => remaining::describe_rollback(cx, &n.name),

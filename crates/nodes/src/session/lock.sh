@@ -71,7 +71,7 @@ hz_silence() {
   [ -n "$hz_y" ] && [ -n "$hz_z" ] || return 0
   hz_y=$((${hz_z%.*} - hz_y))
   if [ "$hz_x" != "$hz_boot" ]; then
-    hz_y="before the node was rebooted"
+    hz_y="before this node rebooted"
   elif [ "$hz_y" -lt 60 ]; then
     hz_y="$hz_y s ago"
   elif [ "$hz_y" -lt 5400 ]; then
@@ -81,7 +81,7 @@ hz_silence() {
   else
     hz_y="$((hz_y / 86400)) days ago"
   fi
-  hz_w="$hz_w, last heard of $hz_y"
+  hz_w="$hz_w, last heartbeat $hz_y"
 }
 # Lists a folder, all above it, and the pid namespace. Replaces its shell.
 hz_list() { # folder

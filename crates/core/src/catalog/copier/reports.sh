@@ -14,7 +14,7 @@ span() {
 
 # Sets `seconds` to the age of the copy that an activation would take, rounded up.
 find_age() {
-  [ "$role" != active ] || die "it was active last, and accepts no copy until it has rejoined"
+  [ "$role" != active ] || die "it was the active node, and receives no data until it is made a standby"
   [ -n "$began" ] || die "it has no complete copy"
   choose_copy
   if [ "$chosen" = apart ]; then age_of "$apart_began"; else age_of "$began"; fi

@@ -140,7 +140,7 @@ if grep -qs ^{token} {home}.ended; then rm -f {home}.ended; fi"
         let opening = if self.is_open {
             let add = self.order(&format!("add {} \"$_folders\" {}", self.token, quote_text(names))).text.to_display();
             let add = Self::change(with_folders(scripts, &add), ShellCommand::new(self.require_open()));
-            change("open", "Make room for the data", "mkdir", add)
+            change("open", "Create a folder for the data", "mkdir", add)
         } else {
             Step {
                 temporary: true,
@@ -164,7 +164,8 @@ if grep -qs ^{token} {home}.ended; then rm -f {home}.ended; fi"
             )
         }));
         let about = format!(
-            "All later steps run in the sandbox, which is removed at the end. The real {node} stays a standby."
+            "The drill tests the activation on a copy. All later steps run in the sandbox, which is removed at the end. \
+             The real {node} stays a standby."
         );
         let stage = Stage::new(SANDBOX_STAGE, format!("Copy {node} into a sandbox"), Gate::Ask, steps);
         [
