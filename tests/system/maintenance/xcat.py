@@ -44,8 +44,9 @@ def the_adoption_stops_nothing(hosts: Hosts) -> None:
 def a_node_is_set_up_while_the_other_one_serves(hosts: Hosts) -> None:
     first, second = active(hosts)
     started = hosts.on(first, "systemctl show -p InvocationID xcatd postgresql")
-    # `setup` needs these, which an adoption does not look for.
-    hosts.on(second, "mkdir -p /etc/perl/DBD /etc/xcat/cert; echo '1;' >/etc/perl/DBD/Pg.pm")
+    # `setup` needs these, which an adoption does not look for. A failover refuses a target that alone lacks the module.
+    for node in NODES:
+        hosts.on(node, "mkdir -p /etc/perl/DBD /etc/xcat/cert; echo '1;' >/etc/perl/DBD/Pg.pm")
     hosts.on(second, "echo Subject: CN=xcatmn1 >/etc/xcat/cert/server-cert.pem")
     hosts.on(second, "rm /tftpboot; mkdir /tftpboot; systemctl -q enable xcatd")
     hosts.hawiz("status", code=4, says=f"{second} is not set up")
