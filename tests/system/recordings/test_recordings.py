@@ -27,7 +27,7 @@ NODE = "[nodes.NAME]\nvia = ['sh', '-c', 'test ! -e DIR/w/NAME.off && exec sh']\
 
 # What differs from one run of a script to the next.
 VARYING = [
-    (r"\d{8}-\d{6}(-[\w-]*)?(\.\w+)?", "RUN"),
+    (r"\b\d{8}-\d{6}\b(-[\w-]*)?(\.\w+)?", "RUN"),
     (r"(?m)^\d{4}-\d\d-\d\d[T ][\d:.,]+Z? ?-? *", ""),
     # A slow machine repeats checks, and says for whom it waits. The journal has the gates and the changes.
     (r"(?m)^INFO - (?!(\w+: )?run ).*\n|^.*(no answer yet from|was active and is lost).*\n", ""),
