@@ -35,13 +35,12 @@ impl Other {
     fn on(&self, node: &str, command: &str) {
         self.lab.on(node, &format!("su postgres -c 'cd /; {command}' 2>&1"));
     }
-    /// How long nobody could write, while this ran on a node.
+    /// How long nobody could write, while this ran on a node. Lost rows are a result of the comparison, not a failure of it.
     fn planned(&self, node: &str, to: &str, command: &str) -> Duration {
         Database::Postgres.await_standby(&self.lab, to);
         let start = Instant::now();
         self.on(node, command);
         self.writer.next(PATIENCE);
-        self.writer.nothing_is_lost(&self.lab, to);
         self.writer.gap(start)
     }
 }
@@ -152,6 +151,9 @@ pub fn postgres() {
         }
     }
     table.print();
+    for (name, other) in [("repmgr", &repmgr), ("Patroni", &patroni)] {
+        eprintln!("{name} lost {} acknowledged writes", database.missing(&other.lab, roles(rounds).0).len());
+    }
 }
 
 impl Cluster<'_> {
