@@ -28,7 +28,7 @@ pub fn time_of_data(files: &dyn Plans, node: &str, nodes: &mut Nodes) -> Option<
 }
 
 impl Situation {
-    /// Each node with its lines.
+    /// The lines of each stage, with their node.
     pub fn diagnose(&self, files: &dyn Plans, nodes: &mut Nodes) -> Vec<(String, Vec<String>)> {
         let (stages, asked): (&[&str], _) = match self.state().0 {
             _ if !files.playbook().has_shipped(Procedure::Diagnose) => return Vec::new(),
@@ -40,17 +40,21 @@ impl Situation {
             SystemState::StandbyMissing | SystemState::CheckFailed => (&[BOOT], self.holders()),
             _ => return Vec::new(),
         };
-        let of_node = |(node, stage): (&str, &&str)| {
-            let mut plan = files.plan(Procedure::Diagnose, Some(node.into())).ok()?;
-            plan.stages.retain(|known| known.id == *stage);
-            let shown = Vec::from_iter(plan.steps().filter(|step| step.show).map(|step| &step.instance));
+        let mut all = Vec::new();
+        for node in asked {
+            let Ok(mut plan) = files.plan(Procedure::Diagnose, Some(node.into())) else { continue };
+            plan.stages.retain(|known| stages.contains(&known.id.as_str()));
             let looks = nodes.inspect(&plan, false).looks;
-            let looks = looks.iter().filter(|look| look.answer == LookAnswer::Yes && shown.contains(&&look.step));
-            let lines = looks
-                .flat_map(|look| look.lines())
-                .map(|line| Remark::of(line).map_or(line, |(_, text)| text).to_string());
-            Some((node.to_string(), Vec::from_iter(lines))).filter(|(_, lines)| !lines.is_empty())
-        };
-        asked.into_iter().flat_map(|node| stages.iter().map(move |stage| (node, stage))).filter_map(of_node).collect()
+            for stage in &plan.stages {
+                let shown = Vec::from_iter(stage.steps.iter().filter(|step| step.show).map(|step| &step.instance));
+                let looks = looks.iter().filter(|look| look.answer == LookAnswer::Yes && shown.contains(&&look.step));
+                let lines = looks
+                    .flat_map(|look| look.lines())
+                    .map(|line| Remark::of(line).map_or(line, |(_, text)| text).to_string());
+                all.push((node.to_string(), Vec::from_iter(lines)));
+            }
+        }
+        all.retain(|(_, lines)| !lines.is_empty());
+        all
     }
 }

@@ -39,8 +39,10 @@ http_answers() {
   fi
   case $_r-$_c in
   0-"$2")
-    _m='If the page has changed, correct `text` in this check'
-    case $_page in *"${3-}"*) ;; *) printf '%s answers without the text `%s`. %s\n' "$1" "$3" "$_m"; return 1 ;; esac
+    case $_page in *"${3-}"*) ;; *)
+      printf '%s answers without the text `%s`. If the page has changed, correct `text` in this check\n' "$1" "$3"
+      return 1 ;;
+    esac
     printf '%s answers %s\n' "$1" "$_c" ;;
   0-[1-5][0-9][0-9]) printf '%s answers %s, wanted %s\n' "$1" "$_c" "$2"; return 1 ;;
   *) printf '%s\n' "$_c" >&2; return 126 ;;
