@@ -334,6 +334,8 @@ pub struct Observations {
     pub awaited: BTreeSet<String>,
     /// The newest comparison of each step with `same = "facts"`.
     pub comparisons: Vec<Comparison>,
+    /// The service was already down when the failover began.
+    pub was_down: bool,
     /// The present time, for the age of results.
     pub now: Option<DateTime<Utc>>,
 }
@@ -376,6 +378,7 @@ impl Observations {
             Event::ProofTaken { node, proven, .. } => {
                 self.proofs.insert(node.clone(), (proven.clone(), at));
             }
+            Event::ServiceTried { is_down, .. } => self.was_down = *is_down,
             Event::Captured { key, value, .. } => {
                 self.values.insert(key.clone(), value.clone());
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use testkit::{CommandOutput, TestCluster, one_node, pty, step};
 
 /// On a terminal of 100 columns. A question is declined.
-fn on_terminal(cluster: &TestCluster, args: &[&str]) -> CommandOutput {
+pub fn on_terminal(cluster: &TestCluster, args: &[&str]) -> CommandOutput {
     let mut is_asked = false;
     pty::type_answers(cluster, args, Duration::from_secs(120), |screen| {
         (screen.contains("[?]") && !std::mem::replace(&mut is_asked, true)).then(|| b"n\r".to_vec())
@@ -72,6 +72,16 @@ fn the_question_of_a_failover_marks_the_changes_that_it_may_leave_out() {
     let (restore, follow) = (change("Restore", "test \"$former\""), change("Replicate", "false"));
     cluster.playbook(&format!("{PLAYBOOK}{find}{restore}{stage}{follow}"));
     on_terminal(&cluster, &["failover"]).exits_with(3).prints("Restore, if needed").prints("Replicate, if applicable");
+}
+
+#[test]
+fn a_plan_counts_the_changes_of_a_stage_with_a_condition_as_an_upper_bound() {
+    let cluster = pair("");
+    let stage = "[[activate]]\nstage = 'Follow'\nwhen.sh = 'false'\n";
+    let step = "[[activate.step]]\nname = 'Replicate'\nrun.sh = ':'\ndone.sh = 'false'\nundo.none = 'no'\n";
+    cluster.playbook(&format!("{PLAYBOOK}{stage}{step}"));
+    let plan = cluster.hawiz(&["plan", "activate", "--on", "a"]).exits_with(0);
+    plan.prints("Replicate, if applicable").prints("Changes: at most ");
 }
 
 #[test]

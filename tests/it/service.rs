@@ -232,6 +232,14 @@ fn a_check_that_fails_before_the_failover_cannot_fail_it() {
 }
 
 #[test]
+fn the_question_expects_no_downtime_of_a_service_that_is_down() {
+    let cluster = active_on_a(SERVICE);
+    super::screens::on_terminal(&cluster, &["failover"]).exits_with(3).prints("to b. Expected downtime: ");
+    ["a/runs", "a/answers"].iter().for_each(|path| remove(&cluster, path));
+    super::screens::on_terminal(&cluster, &["failover"]).exits_with(3).prints("to b. The service is already down.");
+}
+
+#[test]
 fn after_a_source_that_had_died_the_service_must_answer() {
     let cluster = active_on_a(SERVICE);
     ["a/runs", "a/answers"].iter().for_each(|path| remove(&cluster, path));

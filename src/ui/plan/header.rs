@@ -2,7 +2,6 @@
 //!
 //! Invariant: the totals are counted from the lines above them ([`super::status`]).
 
-use super::status::has_optional_change;
 use super::text::TextWriter;
 use crate::ui::Emphasis;
 use crate::ui::bookkeeping;
@@ -109,7 +108,7 @@ impl TextWriter<'_> {
 
     pub(crate) fn footer(&mut self) {
         let t = self.tally;
-        let bound = if t.changes > 0 && has_optional_change(self.plan, self.looks) { "at most " } else { "" };
+        let bound = if t.changes > 0 && !self.uncertain.is_empty() { "at most " } else { "" };
         let (changes, checks) = match self.looks {
             None => (t.changes.to_string(), t.not_yet.to_string()),
             Some(_) => (

@@ -6,6 +6,7 @@
 //! shown as `$name`, with the step that provides them. In the other formats, quoted text of several lines is indented; use `sh`
 //! for pasting.
 
+pub mod certainty;
 pub mod data;
 mod effects;
 mod failover;

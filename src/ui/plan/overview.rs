@@ -3,7 +3,7 @@
 //! Invariant: a change is only counted if it is done already or is [bookkeeping](crate::ui::bookkeeping), and a check if it has
 //! passed without a remark or has no result yet.
 
-use super::status::{StepStatus, is_optional};
+use super::status::StepStatus;
 use super::text::TextWriter;
 use crate::ui::Emphasis;
 use crate::ui::bookkeeping::is_folded;
@@ -83,9 +83,7 @@ impl<'a> TextWriter<'a> {
             [_] => String::new(),
             _ => format!("{}: ", harmless(&location(&step.place, self.looks))),
         };
-        let is_optional = is_optional(step, &self.listed, self.looks);
-        self.listed.push(step);
-        let mut condition = String::from(if is_optional { ", if needed" } else { "" });
+        let mut condition = String::from(self.uncertain.get(step.instance.as_str()).map_or("", |it| it.mark()));
         if matches!(&step.what, StepKind::Change(change) if change.tty) {
             condition += &format!(" ({})", terminal_note(self.plan, step));
         }

@@ -88,36 +88,6 @@ pub fn step_status(step: &Step, looks: Option<&Observations>, changed: bool) -> 
     }
 }
 
-/// Whether only the run can tell if the change is needed: it has a condition, or its `done` needs a value of the run, or is true now
-/// but may not be after the earlier changes. A change that makes a node active is what the run is for.
-pub(crate) fn is_conditional(step: &Step, looks: Option<&Observations>) -> bool {
-    let is_script = matches!(&step.what, StepKind::Change(change) if change.kind.is_script());
-    let is_open = looks.is_some_and(|looks| match looks.one(&step.instance, LookPurpose::Before) {
-        Some(before) => before.looked.answer == LookAnswer::Unsettled && step.reverses.is_empty(),
-        None => step.done().is_some_and(|done| !done.command.wants.is_empty()),
-    });
-    step.when.is_some() || is_script && is_open && !step.exclusive
-}
-
-/// Whether one of the steps, once it has run, leaves nothing to do for the other.
-pub(crate) fn is_same_change(one: &Step, other: &Step) -> bool {
-    one.place == other.place && one.title == other.title && one.done().is_some() && one.done() == other.done()
-}
-
-/// Whether a change may have nothing to do when the run comes to it.
-pub(crate) fn is_optional(step: &Step, earlier: &[&Step], looks: Option<&Observations>) -> bool {
-    // So that the time for a large plan stays linear.
-    const NEAR: usize = 64;
-    is_conditional(step, looks) || earlier.iter().rev().take(NEAR).any(|other| is_same_change(other, step))
-}
-
-/// Whether the run may make fewer changes than [`PlanSummary`] counts.
-pub(crate) fn has_optional_change(plan: &Plan, looks: Option<&Observations>) -> bool {
-    let is_open = |step: &&Step| !matches!(step_status(step, looks, true), StepStatus::Already | StepStatus::Skipped);
-    let open = Vec::from_iter(plan.steps().filter(|step| step.is_change()).filter(is_open));
-    open.iter().enumerate().any(|(at, step)| is_optional(step, &open[..at], looks))
-}
-
 /// Like [`step_status`], but a check that is true now says nothing about the state after a change.
 pub(crate) fn dry_run_status(step: &Step, looks: Option<&Observations>, changed: bool) -> StepStatus {
     match step_status(step, looks, changed) {

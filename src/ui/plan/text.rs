@@ -3,6 +3,7 @@
 //! Invariant: with `-v` each command is shown with a label, and is wrapped only where that does not change it. Otherwise
 //! [`super::overview`] draws the steps.
 
+use super::certainty::{Certainty, uncertain_changes};
 use super::status::{PlanSummary, StepStatus, dry_run_status, proof_state, stage_done, stage_skipped, summarize};
 use crate::ui::labels::{
     location, node_name, places, quorum_label, source, stage_note, stdin, step_notes, terminal_note, title,
@@ -15,6 +16,7 @@ use hawiz_core::catalog;
 use hawiz_core::escape::{display_width, escape_block, escape_line as harmless, exact};
 use hawiz_core::plan::{Gate, Look, LookAnswer, LookPurpose, Plan, PreflightSet, Stage, Step, StepKind, Undo};
 use hawiz_core::shell::{BEFORE_VAR, ShellCommand, Word};
+use std::collections::HashMap;
 
 /// One stage as a dry run prints it, for the view of its gate.
 pub fn stage_text(plan: &Plan, stage: &Stage, looks: &Observations, style: &Style) -> String {
@@ -62,8 +64,7 @@ pub(crate) struct TextWriter<'a> {
     called: Vec<(String, &'a str)>,
     /// The changes that have got no line.
     pub(crate) bookkeeping: Vec<(&'a Plan, &'a Step)>,
-    /// Those that have got one.
-    pub(crate) listed: Vec<&'a Step>,
+    pub(crate) uncertain: HashMap<&'a str, Certainty>,
 }
 
 impl<'a> TextWriter<'a> {
@@ -71,7 +72,7 @@ impl<'a> TextWriter<'a> {
         let tally = PlanSummary::new(plan, looks);
         let out = String::with_capacity(4096 + plan.stages.iter().map(|s| s.steps.len() * 256).sum::<usize>());
         let early = plan.preflight_set();
-        let (marks, called, bookkeeping, listed) = (style.symbols(), Vec::new(), Vec::new(), Vec::new());
+        let (marks, called, bookkeeping) = (style.symbols(), Vec::new(), Vec::new());
         let has_changes = summarize(plan, looks).changes > 0;
         TextWriter {
             plan,
@@ -85,7 +86,7 @@ impl<'a> TextWriter<'a> {
             tally,
             called,
             bookkeeping,
-            listed,
+            uncertain: uncertain_changes(plan, looks),
         }
     }
 

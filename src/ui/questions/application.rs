@@ -68,16 +68,17 @@ impl QuestionRenderer {
     /// `earlier`: the outages of the last system in earlier failovers.
     pub fn application(&self, systems: &[Asked], earlier: &[Duration]) -> GateText {
         let plans = Vec::from_iter(systems.iter().map(|system| system.plan));
-        let outage = plans.iter().rfind(|plan| plan.failover.is_some()).map(|plan| consequences(plan, earlier));
+        let last = systems.iter().rfind(|system| system.plan.failover.is_some());
+        let outage = last.map(|system| consequences(system.plan, system.looks.was_down, earlier));
         let mut short = wrap_indented(&harmless(&(subject(&plans) + outage.as_deref().unwrap_or("."))), self.width);
         let looks = Vec::from_iter(systems.iter().map(|system| with_early_values(system.plan, system.looks)));
         let (mut rows, mut view) = (Vec::new(), Vec::new());
         for (at, (Asked { plan, stage, .. }, looks)) in systems.iter().zip(&looks).enumerate() {
             short.extend(self.doubts(plan, looks));
-            for (step, is_certain) in without_repeats(plan, remaining_changes(plan, *stage, looks)) {
+            for (step, certainty) in without_repeats(plan, remaining_changes(plan, *stage, looks)) {
                 let turn = turn(plan, step, at + 1 == systems.len());
                 let order = if turn < Turn::Start { systems.len() - at } else { at };
-                rows.push(((turn, order), Row { system: plan.system_name(), plan, looks, step, is_certain }));
+                rows.push(((turn, order), Row { system: plan.system_name(), plan, looks, step, certainty }));
             }
             view.push(format!("{}:", plan.system_name()));
             view.extend(

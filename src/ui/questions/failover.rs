@@ -6,7 +6,8 @@ use super::QuestionRenderer;
 use crate::ui::bookkeeping::{self, is_folded};
 use crate::ui::labels::{location, title};
 use crate::ui::layout::{count, time_span, wrap_indented};
-use crate::ui::plan::status::{is_conditional, is_same_change, stage_done, stage_skipped, with_early_values};
+use crate::ui::plan::certainty::{Certainty, is_same_change};
+use crate::ui::plan::status::{stage_done, stage_skipped, with_early_values};
 use crate::ui::plan::{StepStatus, remaining_text, step_status};
 use crate::ui::questions::gate::GateText;
 use crate::ui::short::{Known, beside_or_below};
@@ -23,10 +24,10 @@ impl QuestionRenderer {
     /// `from`: the index of the current stage. `earlier`: the outages of earlier failovers of this kind, the newest first.
     pub fn failover(&self, plan: &Plan, from: usize, looks: &Observations, earlier: &[Duration]) -> GateText {
         let looks = &with_early_values(plan, looks);
-        let mut short = wrap_indented(&harmless(&headline(plan, earlier)), self.width);
+        let mut short = wrap_indented(&harmless(&headline(plan, looks, earlier)), self.width);
         short.extend(self.doubts(plan, looks));
         let changes = without_repeats(plan, remaining_changes(plan, from, looks));
-        let row = |&(step, is_certain)| Row { system: "", plan, looks, step, is_certain };
+        let row = |&(step, certainty)| Row { system: "", plan, looks, step, certainty };
         let (folded, rows): (Vec<Row>, Vec<Row>) = changes.iter().map(row).partition(Row::is_folded);
         short.extend(self.numbered(&rows, &folded));
         short.extend(way_back(plan, &rows, &folded).iter().flat_map(|line| wrap_indented(&harmless(line), self.width)));
@@ -55,9 +56,9 @@ impl QuestionRenderer {
         let places = Vec::from_iter(places.iter().map(|place| harmless(place)));
         let wide = places.iter().map(|place| display_width(place)).max().unwrap_or(0).min(self.width / 4);
         let (digits, mut lines) = (rows.len().to_string().len(), Vec::new());
-        for ((row @ Row { system, plan, looks, step, .. }, place), number) in rows.iter().zip(&places).zip(1..) {
+        for ((Row { system, plan, looks, step, certainty }, place), number) in rows.iter().zip(&places).zip(1..) {
             let gap = " ".repeat(wide.saturating_sub(display_width(place)));
-            let (title, condition) = (title(&step.title, plan, Some(looks)), row.condition());
+            let (title, condition) = (title(&step.title, plan, Some(looks)), certainty.mark());
             let left = format!("  {number:>digits$} {system:<systems$}{place}{gap}  {title}{condition}");
             let command = Known::new(plan, step, Some(looks)).change(step);
             lines.extend(beside_or_below(&left, command.as_deref(), COMMANDS, self.width, self.marks().more));
@@ -76,33 +77,23 @@ pub(super) struct Row<'r> {
     pub plan: &'r Plan,
     pub looks: &'r Observations,
     pub step: &'r Step,
-    pub is_certain: bool,
+    pub certainty: Certainty,
 }
 
 impl Row<'_> {
-    /// The condition of a stage may also leave out a change that is needed, such as one on a server that is down.
-    fn condition(&self) -> &'static str {
-        let has_step = |stage: &Stage| stage.steps.iter().any(|step| step.instance == self.step.instance);
-        match self.is_certain {
-            true => "",
-            false if self.plan.stages.iter().any(|stage| stage.when.is_some() && has_step(stage)) => ", if applicable",
-            false => ", if needed",
-        }
-    }
-
     pub fn is_folded(&self) -> bool {
         is_folded(self.plan, self.step, Some(self.looks))
     }
 }
 
-fn headline(plan: &Plan, earlier: &[Duration]) -> String {
+fn headline(plan: &Plan, looks: &Observations, earlier: &[Duration]) -> String {
     let (from, to) = (plan.source().unwrap_or_default(), plan.target.as_deref().unwrap_or("another node"));
     let lost = if plan.lost_node().is_some() { format!(", with {from} treated as lost") } else { String::new() };
-    format!("Fail over from {from} to {to}{lost}{}", consequences(plan, earlier))
+    format!("Fail over from {from} to {to}{lost}{}", consequences(plan, looks.was_down, earlier))
 }
 
 /// The rest of the headline.
-pub(super) fn consequences(plan: &Plan, earlier: &[Duration]) -> String {
+pub(super) fn consequences(plan: &Plan, is_down: bool, earlier: &[Duration]) -> String {
     let mut sorted = earlier.to_vec();
     sorted.sort();
     let target = plan.rto.map(|rto| format!("target {}", time_span(rto)));
@@ -111,6 +102,8 @@ pub(super) fn consequences(plan: &Plan, earlier: &[Duration]) -> String {
     let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join("; ")) };
     let outage = match sorted.get(sorted.len() / 2) {
         _ if !plan.exclusive => String::new(),
+        // Earlier planned failovers were measured from the stop of the service. Now the steps before the stop count too.
+        _ if is_down && plan.lost_node().is_none() => " The service is already down.".into(),
         Some(usual) if plan.lost_node().is_none() => format!(" Expected downtime: {}{notes}.", time_span(*usual)),
         Some(usual) => format!(" Expected further downtime: {}{notes}.", time_span(*usual)),
         None => format!(" Expected downtime: not measured yet{notes}."),
@@ -131,14 +124,14 @@ pub(super) fn consequences(plan: &Plan, earlier: &[Duration]) -> String {
     format!(".{outage}")
 }
 
-/// The changes that the run may still make, and whether each is certain.
-pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) -> Vec<(&'p Step, bool)> {
+/// The changes that the run may still make, and how certain each is.
+pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) -> Vec<(&'p Step, Certainty)> {
     let of_stage = |stage: &'p Stage| {
         let is_open = !stage_skipped(stage, Some(looks)) && !stage_done(stage, Some(looks));
         let steps = stage.steps.iter().filter(|step| step.is_change() && !looks.is_finished(&step.instance));
         steps.map(move |step| (stage, step, is_open))
     };
-    let mut changes: Vec<(&Step, bool)> = Vec::new();
+    let mut changes: Vec<(&Step, Certainty)> = Vec::new();
     for (stage, step, is_open) in plan.stages.iter().skip(from).flat_map(of_stage) {
         // What is so now stays so, unless an earlier change may end it.
         let may_change = changes.iter().any(|(earlier, _)| plan.may_unsettle(earlier, step));
@@ -146,8 +139,8 @@ pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) 
             StepStatus::Skipped => {}
             StepStatus::Already if !may_change => {}
             status => {
-                let has_condition = is_conditional(step, Some(looks)) || stage.when.is_some();
-                changes.push((step, is_open && !has_condition && status != StepStatus::Already));
+                let is_done = !is_open || status == StepStatus::Already;
+                changes.push((step, Certainty::of(stage, step, Some(looks), is_done)));
             }
         }
     }
@@ -155,13 +148,13 @@ pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) 
 }
 
 /// A procedure that is used twice finds its change done the second time, unless another one has ended its effect.
-pub(super) fn without_repeats<'p>(plan: &Plan, changes: Vec<(&'p Step, bool)>) -> Vec<(&'p Step, bool)> {
-    let mut kept: Vec<(&Step, bool)> = Vec::new();
-    for (step, is_certain) in changes {
+pub(super) fn without_repeats<'p>(plan: &Plan, changes: Vec<(&'p Step, Certainty)>) -> Vec<(&'p Step, Certainty)> {
+    let mut kept: Vec<(&Step, Certainty)> = Vec::new();
+    for (step, certainty) in changes {
         let is_same = |other: &Step| is_same_change(other, step);
         let last = kept.iter().rfind(|(earlier, _)| is_same(earlier) || plan.reverses(earlier, step));
-        if !last.is_some_and(|(last, was_certain)| *was_certain && is_same(last)) {
-            kept.push((step, is_certain));
+        if !last.is_some_and(|(last, certainty)| *certainty == Certainty::Certain && is_same(last)) {
+            kept.push((step, certainty));
         }
     }
     kept

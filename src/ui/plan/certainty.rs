@@ -1,0 +1,73 @@
+//! Whether a run will make a change that a plan or a question lists.
+//!
+//! Invariant: the totals say "at most" if any change that they count has a mark.
+
+use super::status::{StepStatus, stage_done, stage_skipped, step_status};
+use crate::ui::Observations;
+use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Stage, Step, StepKind};
+use std::collections::HashMap;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Certainty {
+    Certain,
+    IfNeeded,
+    /// The condition of a stage may also leave out a change that is needed, such as one on a server that is down.
+    IfApplicable,
+}
+
+impl Certainty {
+    /// `may_be_done`: it is in effect now, or an earlier step makes the same change.
+    pub(crate) fn of(stage: &Stage, step: &Step, looks: Option<&Observations>, may_be_done: bool) -> Certainty {
+        let condition = looks.and_then(|looks| looks.one(&stage.id, LookPurpose::When));
+        if stage.when.is_some() && !condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes) {
+            return Certainty::IfApplicable;
+        }
+        if may_be_done || is_conditional(step, looks) { Certainty::IfNeeded } else { Certainty::Certain }
+    }
+
+    /// Follows the title of the step.
+    pub(crate) fn mark(self) -> &'static str {
+        match self {
+            Certainty::Certain => "",
+            Certainty::IfNeeded => ", if needed",
+            Certainty::IfApplicable => ", if applicable",
+        }
+    }
+}
+
+/// Whether only the run can tell if the change is needed: it has a condition, or its `done` needs a value of the run, or is true now
+/// but may not be after the earlier changes. A change that makes a node active is what the run is for.
+fn is_conditional(step: &Step, looks: Option<&Observations>) -> bool {
+    let is_script = matches!(&step.what, StepKind::Change(change) if change.kind.is_script());
+    let is_open = looks.is_some_and(|looks| match looks.one(&step.instance, LookPurpose::Before) {
+        Some(before) => before.looked.answer == LookAnswer::Unsettled && step.reverses.is_empty(),
+        None => step.done().is_some_and(|done| !done.command.wants.is_empty()),
+    });
+    step.when.is_some() || is_script && is_open && !step.exclusive
+}
+
+/// Whether one of the steps, once it has run, leaves nothing to do for the other.
+pub(crate) fn is_same_change(one: &Step, other: &Step) -> bool {
+    one.place == other.place && one.title == other.title && one.done().is_some() && one.done() == other.done()
+}
+
+/// The changes of a plan that are still to be made but are not certain, by instance.
+pub(crate) fn uncertain_changes<'p>(plan: &'p Plan, looks: Option<&Observations>) -> HashMap<&'p str, Certainty> {
+    // So that the time for a large plan stays linear.
+    const NEAR: usize = 64;
+    let is_open = |step: &&Step| {
+        step.is_change() && !matches!(step_status(step, looks, true), StepStatus::Already | StepStatus::Skipped)
+    };
+    let (mut earlier, mut uncertain) = (Vec::<&Step>::new(), HashMap::new());
+    for stage in plan.stages.iter().filter(|stage| !stage_skipped(stage, looks) && !stage_done(stage, looks)) {
+        for step in stage.steps.iter().filter(is_open) {
+            let is_repeated = earlier.iter().rev().take(NEAR).any(|other| is_same_change(other, step));
+            match Certainty::of(stage, step, looks, is_repeated) {
+                Certainty::Certain => {}
+                certainty => _ = uncertain.insert(step.instance.as_str(), certainty),
+            }
+            earlier.push(step);
+        }
+    }
+    uncertain
+}
