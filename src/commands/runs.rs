@@ -108,6 +108,7 @@ fn print_table(runs: &[RunSummary], state_dir: &Path, style: &Style) {
             None if run.problem.is_none() => "unfinished".into(),
             Some(Verdict::NotReady) if run.problem.is_none() => REFUSED.into(),
             Some(Verdict::Declined) if run.problem.is_none() => "cancelled".into(),
+            Some(Verdict::Dry) if run.problem.is_none() => "dry run".into(),
             _ => run.status(),
         };
         vec![local_time(&run.started), what.into(), result, outage(run), by.into(), why]

@@ -296,7 +296,7 @@ impl Transcript {
                     return Vec::new();
                 }
                 let mut out =
-                    self.note(Emphasis::Doubt, "!", "Earlier runs have left work to do (`hawiz settle` finishes it):");
+                    self.note(Emphasis::Doubt, "!", "Pending clean-up of earlier runs (`hawiz settle` finishes it):");
                 for clean_up in clean_ups {
                     let text = format!("    {}", harmless(&clean_up.describe()));
                     out.extend(self.paint(Emphasis::Doubt, wrap_indented(&text, width)));

@@ -248,7 +248,7 @@ fn an_agent_is_told_the_action_and_the_options_and_the_secret_goes_nowhere_else(
     assert_eq!(
         last.replace(&run, "RUN"),
         ": its power is off (fence_test 1); b: active; next: pending clean-up: a was not \
-         deactivated: its power was cut (run RUN); next: when the lost node is back, finish the failover:  hawiz settle [Done]\n"
+         deactivated: its power was cut (run RUN); next: when a is back, deactivate it:  hawiz settle [Done]\n"
     );
 }
 

@@ -284,7 +284,11 @@ impl Situation {
     }
 
     pub fn choice_of(&self, advice: &Advice) -> Choice {
-        let choice = self.choice(&advice.purpose, advice.command.clone());
+        let mut choice = self.choice(&advice.purpose, advice.command.clone());
+        // The advice names its effect already, because `status` shows no choices.
+        if advice.command == Command::Settle {
+            choice.label.clone_from(&advice.purpose);
+        }
         match (&advice.rank, self.verdicts.get(&advice.command).and_then(|verdict| verdict.loss.as_ref())) {
             (Rank::Blocked(refusal), _) => Choice {
                 label: choice.label + " (blocked)",

@@ -77,7 +77,7 @@ impl Situation {
     }
 
     /// Describes the first item that `settle` can finish. It begins with the deactivations.
-    fn effect_and_cost_of_clean_up(&self) -> (String, String) {
+    pub(crate) fn effect_and_cost_of_clean_up(&self) -> (String, String) {
         let mut clean_ups = Vec::from_iter(&self.work.clean_ups);
         clean_ups.sort_by_key(|clean_up| clean_up.owes != CleanUpKind::Deactivation);
         let describe = |clean_up: &PendingCleanUp| {

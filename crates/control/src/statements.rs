@@ -29,7 +29,7 @@ impl Situation {
             }
             (SystemState::Ok, false) => "all checks passed".into(),
             (SystemState::Ok, true) => format!("{active} is active{since}{}", self.activated_by()),
-            (SystemState::PendingCleanUp, _) => but("an earlier run has left work to do"),
+            (SystemState::PendingCleanUp, _) => but("a clean-up is pending"),
             (SystemState::UnfinishedRun, _) => but("a run is not finished"),
             (SystemState::RunInProgress, _) if holders.is_empty() && !self.unknown().is_empty() => {
                 format!("a run is in progress; {unknown}")
@@ -85,9 +85,15 @@ impl Situation {
                 format!("CONFLICT with another system: {active} each run a part of this system")
             }
             (SystemState::SplitBrain, _) => {
-                format!("SPLIT BRAIN: {active} are {} active", if holders.len() == 2 { "both" } else { "all" })
+                let lead = if self.is_in_first_setup() { "the first setup is not finished" } else { "SPLIT BRAIN" };
+                format!("{lead}: {active} are {} active", if holders.len() == 2 { "both" } else { "all" })
             }
         }
+    }
+
+    /// Two new servers are both primaries until the first set-up has ended.
+    pub(crate) fn is_in_first_setup(&self) -> bool {
+        self.work.run.as_ref().is_some_and(|run| run.is_setup) && self.last_active().is_none()
     }
 
     /// ` (failover, by root@host)`: who made the node active, by the system record.
@@ -162,6 +168,20 @@ mod tests {
     fn a_silent_node_may_be_active_during_a_run() {
         let headline = situation("?S working").headline(&|time| time.into());
         assert_eq!(headline, "a run is in progress; the state of a is unknown");
+    }
+
+    #[test]
+    fn two_new_servers_are_no_split_brain_until_one_was_activated() {
+        let headline = |text| situation(text).headline(&|time| time.into());
+        assert_eq!(headline("AA run of-setup new"), "the first setup is not finished: a and b are both active");
+        assert_eq!(headline("AA run of-setup"), "SPLIT BRAIN: a and b are both active");
+    }
+
+    #[test]
+    fn the_advice_says_what_settle_does() {
+        let purposes = |text| Vec::from_iter(situation(text).advice().into_iter().map(|advice| advice.purpose));
+        assert_eq!(purposes("AN debt"), ["Finish the clean-up (make b a standby)"]);
+        assert_eq!(purposes("A? debt"), ["Find the cause", "When b is back, deactivate it"]);
     }
 
     #[test]

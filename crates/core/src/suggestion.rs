@@ -270,4 +270,11 @@ mod tests {
             assert_eq!(command.render(None, site), plain);
         }
     }
+
+    #[test]
+    fn a_command_that_attests_has_its_condition() {
+        let nodes = ["a".to_string(), "b".to_string()];
+        let conditions = [0, 1, 2].map(|count| if_off(&nodes[..count]));
+        assert_eq!(conditions, ["", ", provided that a is off", ", provided that a and b are off"]);
+    }
 }

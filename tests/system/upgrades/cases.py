@@ -36,7 +36,7 @@ def a_lost_node_is_replaced_and_stays_down_until_settle(hosts: Pair) -> None:
     assert all(at > since for at in hosts.missing()), "a write that the standby had is lost"
     hosts.power(lost, "on")
     hosts.refuses(lost, hosts.kind.processes, "")
-    hosts.hawiz("status", code=4, says="has left work to do")
+    hosts.hawiz("status", code=4, says="a clean-up is pending")
     typed = hosts.answers("rejoin/rewind-target", lost) if hosts.kind.world == "postgres" else ()
     hosts.hawiz("settle", "--yes", *typed)
     hosts.is_healthy()

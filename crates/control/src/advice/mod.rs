@@ -105,8 +105,8 @@ impl Situation {
             }
             // The other node may have the address for the other system.
             (SystemState::SplitBrain, _) if self.has_conflict => return vec![wait("Correct the site file")],
-            // Two new servers are both primaries until the first set-up has ended. Its locks would refuse a deactivation.
-            (SystemState::SplitBrain, Some(run)) if run.is_setup && self.last_active().is_none() => {
+            // The locks of the set-up would refuse a deactivation.
+            (SystemState::SplitBrain, _) if self.is_in_first_setup() => {
                 return self.finish_runs().into_iter().chain(self.end_split_brain()).collect();
             }
             (SystemState::SplitBrain, _) => return self.end_split_brain(),

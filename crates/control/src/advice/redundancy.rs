@@ -16,8 +16,14 @@ impl Situation {
         let mut all = Vec::new();
         if clean_ups.iter().any(|clean_up| self.rejoins_before(clean_up).is_none()) {
             let is_away = clean_ups.iter().all(|clean_up| silent.contains(&clean_up.node.as_str()));
-            let settle = self
-                .candidate(if is_away { "When the node is back" } else { "Finish the pending work" }, Command::Settle);
+            let node = &clean_ups[0].node;
+            let purpose = match is_away {
+                true if is_owed(node) && self.is_replicated => format!("When {node} is back, make it a standby"),
+                true if is_owed(node) => format!("When {node} is back, deactivate it"),
+                true => format!("When {node} is back, finish the clean-up"),
+                false => format!("Finish the clean-up ({})", self.effect_and_cost_of_clean_up().0),
+            };
+            let settle = self.candidate(purpose, Command::Settle);
             let is_hindered =
                 clean_ups.iter().any(|it| is_owed(&it.node) && self.is_replicated && self.has_obstacle(&it.node));
             all.extend(self.with_remedies(settle).into_iter().map(|way| way.recommended_if(!is_hindered)));

@@ -71,9 +71,12 @@ pub(super) fn next_steps(cx: &Context, verdict: Verdict, exit: Exit, service: &S
             let clean_ups = cx.nodes.system_record(cx.run).map(|r| r.clean_ups).unwrap_or_default();
             out.extend(clean_ups.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
             if !clean_ups.is_empty() {
-                let is_away = clean_ups.iter().any(|d| cx.run.plan.lost_node() == Some(&d.node));
-                let purpose =
-                    if is_away { "when the lost node is back, finish the failover" } else { "finish the clean-up" };
+                let plan = cx.run.plan;
+                let purpose = match plan.lost_node().filter(|lost| clean_ups.iter().any(|d| d.node == **lost)) {
+                    Some(lost) if !plan.standby.is_empty() => format!("when {lost} is back, make it a standby"),
+                    Some(lost) => format!("when {lost} is back, deactivate it"),
+                    None => "finish the clean-up".into(),
+                };
                 out.push(NextStep::command(purpose, SuggestedCommand::Settle));
             }
         }
