@@ -534,6 +534,7 @@ fn six_when_dry_was_chosen_after_a_change_and_zero_before() {
     let cluster = TestCluster::new(&playbook);
     cluster.write_one_node_site();
     on_a_terminal(&cluster, &["activate", "--on", "a"], &["d"]).exits_with(0);
+    cluster.hawiz(&["runs", "--output", "term"]).exits_with(0).prints(" dry run ");
     assert!(cluster.trace("a").is_empty());
     on_a_terminal(&cluster, &["activate", "--on", "a"], &["y", "d"]).exits_with(6);
     assert_eq!(cluster.trace("a"), ["first"]);

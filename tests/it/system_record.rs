@@ -197,7 +197,7 @@ fn the_deactivation_of_an_attested_node_remains_pending_until_it_is_settled() {
     // It is back, with what it had when it went.
     std::fs::remove_file(cluster.dir.join("off")).expect("our own file");
     let status =
-        cluster.hawiz(&["status"]).exits_with(4).prints("\n    Finish the clean-up (deactivate b):  hawiz settle\n");
+        cluster.hawiz(&["status"]).exits_with(4).prints("\n    To finish the clean-up, deactivate b:  hawiz settle\n");
     assert!(
         status.out.contains("\n    pending: b was not deactivated: an operator attested that it is off"),
         "{}",

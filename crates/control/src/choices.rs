@@ -284,11 +284,7 @@ impl Situation {
     }
 
     pub fn choice_of(&self, advice: &Advice) -> Choice {
-        let mut choice = self.choice(&advice.purpose, advice.command.clone());
-        // The advice names its effect already, because `status` shows no choices.
-        if advice.command == Command::Settle {
-            choice.label.clone_from(&advice.purpose);
-        }
+        let choice = self.choice(&advice.purpose, advice.command.clone());
         match (&advice.rank, self.verdicts.get(&advice.command).and_then(|verdict| verdict.loss.as_ref())) {
             (Rank::Blocked(refusal), _) => Choice {
                 label: choice.label + " (blocked)",
@@ -388,9 +384,11 @@ mod tests {
             ("AS debt", "record that b is a standby"),
             ("SA debt last-b", "keep b"),
             // The record says that `a` took over, so `settle` refuses.
-            ("SA debt", "see what the clean-up needs"),
+            ("SA debt", "see what it needs"),
         ] {
-            assert_eq!(situation(text).choice("Finish it", Command::Settle).label, format!("Finish it: {does}"));
+            let situation = situation(text);
+            let settle = situation.restore_redundancy().into_iter().find(|it| it.command == Command::Settle);
+            assert_eq!(situation.choice_of(&settle.expect(text)).label, format!("To finish the clean-up, {does}"));
         }
     }
 

@@ -51,10 +51,8 @@ impl Situation {
             Command::Unlock(_) => {
                 (None, "If that run is still going, this interrupts it. Ask its operator first.".into())
             }
-            Command::Settle => {
-                let (does, cost) = self.effect_and_cost_of_clean_up();
-                says(does, cost)
-            }
+            // The advice names the effect, because `status` shows it too.
+            Command::Settle => (None, self.effect_and_cost_of_clean_up().1),
             Command::Run { procedure, node, sets, .. } => {
                 let cost = match procedure {
                     Procedure::Rejoin => self.follows(node),
@@ -97,7 +95,7 @@ impl Situation {
                 Remedy::Obstacle(_) => return None,
             })
         };
-        clean_ups.into_iter().find_map(describe).unwrap_or(("see what the clean-up needs".into(), NOTHING.into()))
+        clean_ups.into_iter().find_map(describe).unwrap_or(("see what it needs".into(), NOTHING.into()))
     }
 
     fn follows(&self, node: &str) -> String {

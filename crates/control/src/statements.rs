@@ -180,7 +180,7 @@ mod tests {
     #[test]
     fn the_advice_says_what_settle_does() {
         let purposes = |text| Vec::from_iter(situation(text).advice().into_iter().map(|advice| advice.purpose));
-        assert_eq!(purposes("AN debt"), ["Finish the clean-up (make b a standby)"]);
+        assert_eq!(purposes("AN debt"), ["To finish the clean-up, make b a standby"]);
         assert_eq!(purposes("A? debt"), ["Find the cause", "When b is back, deactivate it"]);
     }
 

@@ -102,7 +102,7 @@ pub(super) fn consequences(plan: &Plan, is_down: bool, earlier: &[Duration]) -> 
     let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join("; ")) };
     let outage = match sorted.get(sorted.len() / 2) {
         _ if !plan.exclusive => String::new(),
-        // Earlier planned failovers were measured from the stop of the service. Now the steps before the stop count too.
+        // The earlier times begin with the stop of the service, so they would understate an outage that has already begun.
         _ if is_down && plan.lost_node().is_none() => " The service is already down.".into(),
         Some(usual) if plan.lost_node().is_none() => format!(" Expected downtime: {}{notes}.", time_span(*usual)),
         Some(usual) => format!(" Expected further downtime: {}{notes}.", time_span(*usual)),

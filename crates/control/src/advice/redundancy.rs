@@ -4,11 +4,11 @@ use super::{Advice, CORRECT, Rank, advice, ranked, wait};
 use crate::Situation;
 use crate::situation::{Node, Role};
 use hawiz_core::plan::Procedure;
-use hawiz_core::records::system_record::CleanUpKind;
+use hawiz_core::records::system_record::{CleanUpKind, clean_up_on_return};
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
 impl Situation {
-    pub(super) fn restore_redundancy(&self) -> Vec<Advice> {
+    pub(crate) fn restore_redundancy(&self) -> Vec<Advice> {
         let (clean_ups, silent) = (&self.work.clean_ups, self.silent());
         let is_owed = |node: &str| clean_ups.iter().any(|it| it.node == node && it.owes == CleanUpKind::Deactivation);
         // `settle` does the same.
@@ -18,10 +18,8 @@ impl Situation {
             let is_away = clean_ups.iter().all(|clean_up| silent.contains(&clean_up.node.as_str()));
             let node = &clean_ups[0].node;
             let purpose = match is_away {
-                true if is_owed(node) && self.is_replicated => format!("When {node} is back, make it a standby"),
-                true if is_owed(node) => format!("When {node} is back, deactivate it"),
-                true => format!("When {node} is back, finish the clean-up"),
-                false => format!("Finish the clean-up ({})", self.effect_and_cost_of_clean_up().0),
+                true => format!("When {node} is back, {}", clean_up_on_return(clean_ups, node, self.is_replicated)),
+                false => format!("To finish the clean-up, {}", self.effect_and_cost_of_clean_up().0),
             };
             let settle = self.candidate(purpose, Command::Settle);
             let is_hindered =

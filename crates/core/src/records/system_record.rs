@@ -53,6 +53,15 @@ impl PendingCleanUp {
     }
 }
 
+/// What `settle` will do about a node that is away, once it is back.
+pub fn clean_up_on_return(clean_ups: &[PendingCleanUp], node: &str, is_replicated: bool) -> &'static str {
+    match clean_ups.iter().any(|it| it.node == node && it.owes == CleanUpKind::Deactivation) {
+        true if is_replicated => "make it a standby",
+        true => "deactivate it",
+        false => "finish the clean-up",
+    }
+}
+
 /// A pending clean-up that an operator closed without settling it, with time and reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Closed {
@@ -391,6 +400,22 @@ mod tests {
 
     fn device(node: &str, settings: &str, at: &str, on: bool) -> Tested {
         Tested { node: node.into(), settings: settings.into(), at: at.into(), on }
+    }
+
+    #[test]
+    fn only_a_node_that_was_not_deactivated_is_promised_a_new_role() {
+        let owes = |node: &str, owes| PendingCleanUp {
+            node: node.into(),
+            owes,
+            run: "r1".into(),
+            why: String::new(),
+            is_temporary: false,
+        };
+        let step = || CleanUpKind::Step("cron".into());
+        let all = [owes("a", step()), owes("a", CleanUpKind::Deactivation), owes("b", step())];
+        assert_eq!(clean_up_on_return(&all, "a", true), "make it a standby");
+        assert_eq!(clean_up_on_return(&all, "a", false), "deactivate it");
+        assert_eq!(clean_up_on_return(&all, "b", true), "finish the clean-up");
     }
 
     fn register() -> SystemRecord {

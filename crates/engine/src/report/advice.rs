@@ -9,7 +9,7 @@ use hawiz_core::plan::{MAYBE_DOWN, Step, Undo};
 use hawiz_core::problem::Exit;
 use hawiz_core::records::event::{PeerStatus, Verdict};
 use hawiz_core::records::next_step::NextStep;
-use hawiz_core::records::system_record::CleanUpKind;
+use hawiz_core::records::system_record::clean_up_on_return;
 use hawiz_core::shell::environment;
 use hawiz_core::suggestion::{SuggestedCommand, if_off};
 
@@ -73,13 +73,11 @@ pub(super) fn next_steps(cx: &Context, verdict: Verdict, exit: Exit, service: &S
             out.extend(clean_ups.iter().map(|d| NextStep::Note(format!("pending clean-up: {}", d.describe()))));
             if !clean_ups.is_empty() {
                 let plan = cx.run.plan;
-                let of_lost = Vec::from_iter(clean_ups.iter().filter(|d| plan.lost_node() == Some(&d.node)));
-                let purpose = match of_lost.first().map(|d| &d.node) {
-                    Some(lost) if of_lost.iter().all(|d| d.owes != CleanUpKind::Deactivation) => {
-                        format!("when {lost} is back, finish the clean-up")
+                let purpose = match plan.lost_node().filter(|lost| clean_ups.iter().any(|it| it.node == *lost)) {
+                    Some(lost) => {
+                        let effect = clean_up_on_return(&clean_ups, lost, !plan.standby.is_empty());
+                        format!("when {lost} is back, {effect}")
                     }
-                    Some(lost) if !plan.standby.is_empty() => format!("when {lost} is back, make it a standby"),
-                    Some(lost) => format!("when {lost} is back, deactivate it"),
                     None => "finish the clean-up".into(),
                 };
                 out.push(NextStep::command(purpose, SuggestedCommand::Settle));
