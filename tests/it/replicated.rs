@@ -63,7 +63,8 @@ fn after_a_power_cut() -> TestCluster {
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
     cluster.hawiz(&["run", "rejoin", "--on", "b", "--yes"]).exits_with(0).prints("b: now a standby");
     cluster.write_file("off", "");
-    cluster.hawiz(&["failover", "--from", "a", "--to", "b", "--unplanned", "--attest", "a", "--yes"]).exits_with(0);
+    let failover = ["failover", "--from", "a", "--to", "b", "--unplanned", "--attest", "a", "--yes"];
+    cluster.hawiz(&failover).exits_with(0).prints("when a is back, make it a standby:  hawiz settle");
     std::fs::remove_file(cluster.dir.join("off")).expect("our own file");
     cluster
 }

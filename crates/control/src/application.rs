@@ -79,7 +79,7 @@ impl Placement {
         let is_false =
             |step: &Step| inspection.looks.iter().any(|l| l.step == step.instance && l.answer == LookAnswer::No);
         Placement {
-            is_replicated: plan.identity.as_ref().is_some_and(|identity| identity.is_replicated),
+            is_replicated: plan.is_replicated(),
             is_whole: holders.len() == 1 && record.unfinished.is_none() && checks.into_iter().all(is_false),
             unknown: others.into_iter().filter(|node| status(node) != Some(&PeerStatus::LookedAt)).collect(),
             last: record.active.filter(|node| plan.all.contains(node)),

@@ -234,13 +234,12 @@ impl QuestionRenderer {
             gate.steps.iter().filter(|(step, s)| step.is_change() && !is_done(s)).map(|(step, _)| *step).collect();
         let mut final_changes: Vec<String> = Vec::new();
         let (mut by_hand, mut staying) = (0, Vec::new());
-        let is_replicated = gate.plan.identity.as_ref().is_some_and(|identity| identity.is_replicated);
         for step in &changes {
             match step.undo() {
                 Some(Undo::NoReturn(why)) => {
                     final_changes.push(format!("  POINT OF NO RETURN: {}: {}", gate.title(step), harmless(why)));
                 }
-                Some(Undo::Manual(_)) if step.exclusive && is_replicated => {
+                Some(Undo::Manual(_)) if step.exclusive && gate.plan.is_replicated() => {
                     final_changes.push(format!("  {}: only another failover reverses this.", gate.title(step)));
                 }
                 Some(Undo::Manual(_)) => by_hand += 1,

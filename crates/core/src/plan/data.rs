@@ -71,8 +71,7 @@ impl Plan {
         let is_script = |step: &Step| matches!(&step.what, StepKind::Change(change) if change.kind.is_script());
         let changes_role = || {
             earlier.exclusive && is_script(earlier)
-                || matches!(earlier.undo(), Some(Undo::NoReturn(_)))
-                    && self.identity.as_ref().is_some_and(|system| system.is_replicated)
+                || matches!(earlier.undo(), Some(Undo::NoReturn(_))) && self.is_replicated()
                 || self.releases().any(|release| release.instance == earlier.instance)
                     && self.releases().all(|release| release.instance != step.instance)
         };

@@ -166,6 +166,11 @@ impl Plan {
         Some(identity).filter(|identity| !identity.record.is_empty())
     }
 
+    /// Whether the playbook has standbys.
+    pub fn is_replicated(&self) -> bool {
+        self.identity.as_ref().is_some_and(|identity| identity.is_replicated)
+    }
+
     /// See [`Identity::keys`].
     pub fn keys(&self) -> Vec<String> {
         self.system().map(|system| system.keys()).unwrap_or_default()

@@ -53,11 +53,10 @@ pub(super) fn lacks_question(cx: &Context) -> bool {
     let stage = &plan.stages[position.stage];
     let gated = || plan.stages.iter().filter(|stage| stage.gate != Gate::Open);
     let is_prepared = |stage: &Stage| cx.run.prompter.has_prepared(&gate_question(stage, Vec::new()));
-    let is_replicated = plan.identity.as_ref().is_some_and(|identity| identity.is_replicated);
     let needs_question = match plan.failover {
         Some(_) if cx.run.options.ask_each_stage => false,
         Some(_) if gated().next().is_some() => true,
-        _ => plan.activates && is_replicated && !is_prepared(stage),
+        _ => plan.activates && plan.is_replicated() && !is_prepared(stage),
     };
     cx.run.options.always_asks
         || needs_question && !position.is_resumed && stage.gate == Gate::Open && !gated().any(is_prepared)

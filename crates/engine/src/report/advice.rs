@@ -75,7 +75,7 @@ pub(super) fn next_steps(cx: &Context, verdict: Verdict, exit: Exit, service: &S
                 let plan = cx.run.plan;
                 let purpose = match plan.lost_node().filter(|lost| clean_ups.iter().any(|it| it.node == *lost)) {
                     Some(lost) => {
-                        let effect = clean_up_on_return(&clean_ups, lost, !plan.standby.is_empty());
+                        let effect = clean_up_on_return(&clean_ups, lost, plan.is_replicated());
                         format!("when {lost} is back, {effect}")
                     }
                     None => "finish the clean-up".into(),
