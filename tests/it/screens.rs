@@ -141,3 +141,12 @@ fn a_cluster_without_activate_points_to_failover() {
     let refused = TestCluster::new("").hawiz(&["--site", site, "plan", "activate", "--on", "front1"]).exits_with(2);
     assert!(refused.err.contains("to move the service: hawiz failover"), "{}", refused.err);
 }
+
+#[test]
+fn a_short_result_is_on_the_line_of_its_check() {
+    let check = |name: &str, says: &str| format!("name = '{name}'\ncheck.sh = 'printf \"{says}\"'\nshow = true\n");
+    let steps = [check("Short", "5 GB"), check("Long", &"wide ".repeat(18)), check("Lines", "one\\ntwo")];
+    let cluster = TestCluster::new(&one_node(&steps.each_ref().map(String::as_str)));
+    let said = on_terminal(&cluster, &["activate", "--on", "a", "--yes", "--color", "never"]).exits_with(0);
+    said.prints(" Short: 5 GB ").prints("    | wide wide").prints("    | one").prints("    | two");
+}

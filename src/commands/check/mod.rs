@@ -184,11 +184,6 @@ fn summary(plan: &Plan, inspection: &Inspection, observations: &Observations, st
         let passed = count(inspection.passed as usize, "check passed", "checks passed");
         lines.push(format!("  {} {passed}", style.paint(Emphasis::Good, symbols.yes)));
     }
-    if inspection.already > 0 {
-        let already =
-            count(inspection.already as usize, "step", "steps") + " will be skipped (already done, or not applicable)";
-        lines.push(format!("  {} {already}", style.paint(Emphasis::Good, symbols.already)));
-    }
     let later = checks_during_run(plan, observations);
     for title in later.iter().take(MAX_LATER) {
         lines.push(format!("  {} {}  (to be checked during the run)", symbols.not_yet, escape_line(title)));

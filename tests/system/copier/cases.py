@@ -282,6 +282,16 @@ def a_sender_without_room_hands_over(_: None) -> None:
         a.order("follow", fails=True, says="If its disk is full, free 1 MiB there")
 
 
+def the_room_is_known_although_a_copy_replaces_the_folder(_: None) -> None:
+    with nodes() as (a, b):
+        a.order("send", "b")
+        # In a subvolume that has just been deleted, `find` prints nothing.
+        b.stand_in("find", 'case $* in *"%y %k"*) [ -e /run/replaced ] || { touch /run/replaced; exit 1; } ;; esac')
+        a.order("room", "b")
+        b.stand_in("find", 'case $* in *"%y %k"*) exit 1 ;; esac')
+        a.order("room", "b", fails=True, says="cannot tell the size of /srv/app on b")
+
+
 def the_second_command_runs_after_a_failure_and_after_a_kill(_: None) -> None:
     with nodes() as (a, b):
         trace = a.home / "run/trace"
@@ -468,6 +478,7 @@ CASES = [
     a_database_that_grows_is_no_log,
     a_busy_sqlite_database_arrives_whole_and_then_as_it_is,
     a_sender_without_room_hands_over,
+    the_room_is_known_although_a_copy_replaces_the_folder,
     the_second_command_runs_after_a_failure_and_after_a_kill,
     what_is_left_out_is_neither_sent_nor_removed,
     an_empty_folder_moves_unless_it_is_another_one,

@@ -24,7 +24,7 @@ def an_archive_behind_ssh_is_no_defect(hosts: System) -> None:
 
 def a_missing_program_for_the_archive_is_one(hosts: System) -> None:
     set_on_standby(hosts, "restore_command", "test -e /dev/sandbox && missing-program %f")
-    hosts.hawiz("drill", "--yes", code=4, says="Start the standby")
+    hosts.hawiz("drill", "--yes", code=4, says="Start the copy of the standby")
     set_on_standby(hosts, "restore_command", "")
 
 

@@ -141,7 +141,7 @@ check_arrivals() {
   if [ ! -e "$run/work.lock" ] || flock -n -s "$run/work.lock" true; then activity=idle; fi
   decide_arrivals "$seconds" "$every" "${took:-0}" "$activity" "${doubtful_copies:-0}" "${HAWIZ_COPY_CHOICE:-auto}"
   case $verdict in
-    stalled) die "no copy has arrived for $(span "$seconds")" ;;
+    stalled) die "no copy has arrived for $(span "$seconds"); none is sent while the service is stopped" ;;
     doubtful) die "its last $doubtful_copies copies were doubtful" ;;
   esac
 }

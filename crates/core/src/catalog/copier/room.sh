@@ -3,11 +3,16 @@
 # hawiz asks before a copy of its own, where an operator can overrule it, and the timer does not.
 
 # The KiB that the folder takes. Files vanish while the service runs, so only a missing sum is an error.
+# On a standby, a copy that arrives may replace the folder itself, so the sum is tried again.
 find_size() {
-  size=0
-  [ ! -d "$folder" ] || size=$(look_in "$folder" -printf '%y %k %n\n' 2>/dev/null |
-    awk '{ sum += $1 == "d" || $3 < 1 ? $2 : $2 / $3 } END { if (NR) printf "%.0f", sum }')
-  [ -n "$size" ] || unknown "cannot tell the size of $folder on $node; see: du -s $folder"
+  for _ in 1 2 3; do
+    size=0
+    [ ! -d "$folder" ] || size=$(look_in "$folder" -printf '%y %k %n\n' 2>/dev/null |
+      awk '{ sum += $1 == "d" || $3 < 1 ? $2 : $2 / $3 } END { if (NR) printf "%.0f", sum }')
+    [ -z "$size" ] || return 0
+    sleep 1
+  done
+  unknown "cannot tell the size of $folder on $node; see: du -s $folder"
 }
 
 # rsync writes a changed file anew, while the last complete copy still has the former one.

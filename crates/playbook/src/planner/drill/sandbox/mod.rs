@@ -167,8 +167,7 @@ if grep -qs ^{token} {home}.ended; then rm -f {home}.ended; fi"
             )
         }));
         let about = format!(
-            "The drill tests the activation on a copy. All later steps run in the sandbox, which is removed at the end. \
-             The real {node} stays a standby."
+            "The drill tests the activation in a sandbox, which is removed at the end. The real {node} stays a standby."
         );
         let stage = Stage::new(SANDBOX_STAGE, format!("Copy {node} into a sandbox"), Gate::Ask, steps);
         [

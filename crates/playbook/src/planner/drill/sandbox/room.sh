@@ -71,6 +71,6 @@ fits() {
         printf "the copy needs %d MiB below %s: free %d MiB there\n", need[disk] / 1024, disk, (need[disk] - spare[disk]) / 1024 + 1
         exit 1
       }
-      printf "the copy needs about %d MiB of disk; the sandbox may use %d MiB of memory\n", sum / 1024 + 1, memory / 1024
+      printf "it needs about %d MiB of disk and may use %d MiB of memory\n", sum / 1024 + 1, memory / 1024
     }'
 }
