@@ -41,8 +41,9 @@ def the_drill_asks_the_application_without_haproxy(hosts: Stack) -> None:
 
 def a_login_that_differs_on_the_target_refuses_the_failover(hosts: Stack) -> None:
     for node in NODES:
-        hosts.on(node, "mkdir -p /etc/album /etc/shop; echo root /usr/share/shop >/etc/album/web; umask 077; uname -n | cksum >/etc/shop/db")
-    hosts.hawiz("check", "failover", code=4, says="`file /etc/shop/db` differs")
+        hosts.on(node, "mkdir -p /etc/album /etc/shop; echo root /usr/share/shop >/etc/album/web")
+        hosts.on(node, f"umask 077; echo password=of-{node} >/etc/shop/db")
+    hosts.hawiz("check", "failover", code=4, says="`file /etc/shop/db: secrets` differs")
     for node in NODES:
         hosts.on(node, "rm -r /etc/album /etc/shop")
 
