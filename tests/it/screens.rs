@@ -150,3 +150,14 @@ fn a_short_result_is_on_the_line_of_its_check() {
     let said = on_terminal(&cluster, &["activate", "--on", "a", "--yes", "--color", "never"]).exits_with(0);
     said.prints(" Short: 5 GB ").prints("    | wide wide").prints("    | one").prints("    | two");
 }
+
+#[test]
+fn the_totals_count_the_changes_before_a_printed_result_too() {
+    let shown = "name = 'Show'\ncheck.sh = 'echo one; echo two'\nshow = true\nearly = false\n";
+    let cluster = TestCluster::new(&one_node(&[&step("First", ""), &step("Second", ""), shown, &step("Third", "")]));
+    let mut is_asked = false;
+    let said = pty::type_answers(&cluster, &["activate", "--on", "a"], Duration::from_secs(120), |screen| {
+        (screen.contains("[?]") && !std::mem::replace(&mut is_asked, true)).then(|| b"y\r".to_vec())
+    });
+    said.exits_with(0).prints("| two").prints("3 changes made");
+}

@@ -35,6 +35,8 @@ pub(super) struct Fold {
     /// The operator has agreed to the changes that are made now.
     is_listed: bool,
     checks: BTreeSet<String>,
+    /// All changes that were made, also those that have had a line.
+    done: BTreeSet<String>,
     /// The instances of the changes that clients notice.
     noticed: BTreeSet<String>,
     /// The changes that no line has counted yet.
@@ -78,6 +80,7 @@ impl Fold {
             Event::WentUnplanned { .. } => self.is_listed = false,
             Event::UndoFinished { .. } => self.has_undone = true,
             Event::StepFinished { step, outcome: Outcome::Passed, .. } => drop(self.checks.insert(step.clone())),
+            Event::StepFinished { step, outcome: Outcome::Done, .. } => drop(self.done.insert(step.clone())),
             Event::StepFinished { title, node, outcome: Outcome::Skipped(_), .. } => {
                 self.unneeded.insert(format!("{title} ({node})"));
             }
@@ -131,9 +134,10 @@ impl Fold {
 
     /// The numbers at the end of a run that has succeeded.
     pub fn totals(&mut self) -> Option<String> {
-        let (checks, changes) = (std::mem::take(&mut self.checks).len(), std::mem::take(&mut self.changes).len());
+        let (checks, changes) = (std::mem::take(&mut self.checks).len(), std::mem::take(&mut self.done).len());
+        let has_uncounted = !std::mem::take(&mut self.changes).is_empty();
         let checks = (checks > 0).then(|| count(checks, "check passed", "checks passed"));
-        let changes = (changes > 0).then(|| count(changes, "change made", "changes made"));
+        let changes = has_uncounted.then(|| count(changes, "change made", "changes made"));
         changes.into_iter().chain(checks).reduce(|one, other| format!("{one}; {other}"))
     }
 }
