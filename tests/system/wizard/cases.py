@@ -76,8 +76,7 @@ def a_fault_just_after_a_boot_may_not_last(hosts: Site) -> None:
         said = " ".join(hosts.attempt("status")[1].split())
         assert (f"{hosts.active}: it booted" in said) == (age < 60), said
     hosts.on(hosts.active, "rm /usr/local/bin/systemctl")
-    # The wizard's exit code would depend on the length of the outage, during which no copies are sent.
-    assert f"$ hawiz activate --on {hosts.active}" in follow(start(hosts))
+    wizard(hosts)
     hosts.is_healthy()
 
 
