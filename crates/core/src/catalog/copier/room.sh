@@ -3,16 +3,21 @@
 # hawiz asks before a copy of its own, where an operator can overrule it, and the timer does not.
 
 # The KiB that the folder takes. Files vanish while the service runs, so only a missing sum is an error.
-# On a standby, a copy that arrives may replace the folder itself, so the sum is tried again.
+sum_blocks() {
+  [ -d "$folder" ] || { echo 0; return 0; }
+  look_in "$folder" -printf '%y %k %n\n' 2>/dev/null |
+    awk '{ sum += $1 == "d" || $3 < 1 ? $2 : $2 / $3 } END { if (NR) printf "%.0f", sum }'
+}
+
+# On a standby, a copy that arrives may replace the folder itself. A sum that was made meanwhile is made again.
 find_size() {
-  for _ in 1 2 3; do
-    size=0
-    [ ! -d "$folder" ] || size=$(look_in "$folder" -printf '%y %k %n\n' 2>/dev/null |
-      awk '{ sum += $1 == "d" || $3 < 1 ? $2 : $2 / $3 } END { if (NR) printf "%.0f", sum }')
-    [ -z "$size" ] || return 0
-    sleep 1
+  for pause in 1 1 ''; do
+    size=$(sum_blocks)
+    load
+    if [ -z "$pause" ] || { [ -n "$size" ] && [ -z "$partial" ]; }; then break; fi
+    sleep "$pause"
   done
-  unknown "cannot tell the size of $folder on $node; see: du -s $folder"
+  [ -n "$size" ] || unknown "cannot tell the size of $folder on $node; see: du -s $folder"
 }
 
 # rsync writes a changed file anew, while the last complete copy still has the former one.
