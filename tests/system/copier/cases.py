@@ -189,6 +189,20 @@ def a_site_that_stays_busy_is_reported_and_does_not_fall_back_far(_: None) -> No
         assert not b.order("doubt") + b.order("arrivals") and not b.kept()
 
 
+def no_copy_is_missed_while_the_service_is_stopped(_: None) -> None:
+    with nodes() as (a, b):
+        long_ago = int(time.time() - 600) * 1000
+        b.sh(f"sed -i 's/^began=.*/began={long_ago}/' {b.store}/state")
+        b.order("arrivals", fails=True, says="no copy has arrived for 11 min")
+        a.stop()
+        a.order("timer")
+        a.activate()
+        b.order("arrivals")
+        assert int(b.order("age")) >= 600
+        (b.run / "paused.a").write_text(f"{long_ago + 60_000}\n")
+        b.order("arrivals", fails=True, says="no copy has arrived for 11 min")
+
+
 def renamed_and_vanished_files_make_a_copy_doubtful(_: None) -> None:
     with nodes() as (a, b):
         a.sh("mkdir cur; cd cur; touch $(seq 90)")
@@ -290,6 +304,16 @@ def the_room_is_known_although_a_copy_replaces_the_folder(_: None) -> None:
         a.order("room", "b")
         b.stand_in("find", 'case $* in *"%y %k"*) exit 1 ;; esac')
         a.order("room", "b", fails=True, says="cannot tell the size of /srv/app on b")
+        b.stand_in("find", "")
+        # There is room for a change, but not for a second copy.
+        a.sh("head -c 3M /dev/urandom >large; touch -d yesterday large")
+        a.order("send", "b")
+        b.stand_in("df", "printf 'Avail\\n1024\\n'; exit")
+        b.sh(f"sed -i 's/^partial=.*/partial=1/' {b.store}/state; mv ../app ../replaced")
+        b.stand_in("sleep", "mv /srv/replaced /srv/app; sed -i 's/^partial=.*/partial=/' /var/lib/hawiz-folders/b/state")
+        a.order("room", "b")
+        subprocess.run(["rm", "-r", b.folder], check=True)
+        a.order("room", "b", fails=True, says="b has 1 MiB free")
 
 
 def the_second_command_runs_after_a_failure_and_after_a_kill(_: None) -> None:
@@ -471,6 +495,7 @@ CASES = [
     a_doubtful_copy_is_named_and_the_consistent_one_is_taken,
     the_operator_can_take_the_doubtful_copy_and_so_does_the_drill,
     a_site_that_stays_busy_is_reported_and_does_not_fall_back_far,
+    no_copy_is_missed_while_the_service_is_stopped,
     renamed_and_vanished_files_make_a_copy_doubtful,
     a_log_and_new_files_leave_a_copy_consistent,
     a_file_that_vanishes_while_rsync_reads_fails_no_copy,

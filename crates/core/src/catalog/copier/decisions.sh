@@ -69,7 +69,7 @@ decide_content() {
   if [ "$1" = filled ] || { [ "$1" = empty ] && [ "$2" = "${3:-$2}" ]; }; then verdict=usable; fi
 }
 
-# decide_arrivals AGE EVERY MILLISECONDS-TAKEN idle|receiving DOUBTFUL-IN-A-ROW CHOICE: whether a standby keeps up.
+# decide_arrivals SECONDS-SILENT EVERY MILLISECONDS-TAKEN idle|receiving DOUBTFUL-IN-A-ROW CHOICE: whether a standby keeps up.
 #   regular  stalled  doubtful
 decide_arrivals() {
   if [ "$1" -gt $(($2 * 3 + $3 / 500 + 30)) ] && [ "$4" = idle ]; then verdict=stalled

@@ -8,6 +8,7 @@ receive() {
   set -- $2
   case ${1-} in
     hello) ;;
+    paused) open_locks; hint "$run/paused.$peer" "$(now)" ;;
     probe) shift; may_receive "$@" ;;
     later) if has_later_copy "${2-}" "${3-}"; then echo yes; fi ;;
     room) check_room "${2-}" ;;

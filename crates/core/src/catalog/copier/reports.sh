@@ -139,9 +139,13 @@ check_arrivals() {
   [ -z "$apart_snapshot" ] || age_of "$apart_began"
   activity=receiving
   if [ ! -e "$run/work.lock" ] || flock -n -s "$run/work.lock" true; then activity=idle; fi
-  decide_arrivals "$seconds" "$every" "${took:-0}" "$activity" "${doubtful_copies:-0}" "${HAWIZ_COPY_CHOICE:-auto}"
+  # No copy was due while the service was stopped.
+  paused=$(cat "$run/paused.$from" 2>/dev/null) || :
+  silence=$((($(now) - ${paused:-0}) / 1000))
+  if [ "$silence" -lt 0 ] || [ "$silence" -gt "$seconds" ]; then silence=$seconds; fi
+  decide_arrivals "$silence" "$every" "${took:-0}" "$activity" "${doubtful_copies:-0}" "${HAWIZ_COPY_CHOICE:-auto}"
   case $verdict in
-    stalled) die "no copy has arrived for $(span "$seconds"); none is sent while the service is stopped" ;;
+    stalled) die "no copy has arrived for $(span "$seconds"); the active node sends one every $(span "$every")" ;;
     doubtful) die "its last $doubtful_copies copies were doubtful" ;;
   esac
 }

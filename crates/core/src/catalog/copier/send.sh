@@ -178,13 +178,23 @@ may_be_rolled_back() {
   [ -z "$running" ] && (set -f; systemctl show -p ActiveState -- $units) | grep -qx 'ActiveState=\(.*activating\|failed\)'
 }
 
+# Tells the standbys that no copy is due, so that they miss none when the service starts again.
+announce_pause() {
+  exec 8>&- 9>&-
+  for peer in $(printf '%s\n' "$peers" | cut -d ' ' -f 1); do
+    (connect_timeout=2; connect none; ask paused) </dev/null >/dev/null 2>&1 || :
+  done
+}
+
 timer() {
   channel=timer last=live
   open_locks
   flock -n 9 || return 0
   load
+  [ "$role" = active ] || return 0
   # After a boot the role is still on disk, although another node may have taken over.
-  if [ "$role" != active ] || ! service_runs || may_be_rolled_back; then return 0; fi
+  if ! service_runs; then announce_pause; return 0; fi
+  if may_be_rolled_back; then return 0; fi
   exec 8>&-
   rm -f "$run/taken"
   release_containers
