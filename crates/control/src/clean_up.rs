@@ -10,7 +10,7 @@ use hawiz_core::node_client::{LockResult, NodeClient, closed};
 use hawiz_core::plan::{self, Change, Gate, Location, Look, OnFailure, Plan, Procedure, Stage, Step, StepKind, Undo};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::run_state::RunState;
-use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
+use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, procedure_on_return};
 use hawiz_core::shell::{BEFORE_VAR, ShellCommand, Word, quote_text};
 use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_engine::inspect;
@@ -63,9 +63,7 @@ impl Situation {
                 Some(first) => Remedy::Obstacle(format!("{name} is the only active node. First:  {}", first.command)),
                 None => Remedy::Run(Procedure::Activate),
             },
-            // That makes the node useful again.
-            _ if self.is_replicated => Remedy::Run(Procedure::Rejoin),
-            _ => Remedy::Run(Procedure::Deactivate),
+            _ => Remedy::Run(procedure_on_return(self.is_replicated)),
         }
     }
 

@@ -61,7 +61,7 @@ impl Survey<'_> {
         let mut situation = Situation {
             checks: (!plan.exclusive).then(|| self.checks()),
             record: record.filter(|record| record.epoch > 0 && !has_namesake),
-            is_replicated: !plan.standby.is_empty(),
+            is_replicated: plan.is_replicated(),
             moves_address: plan
                 .proof
                 .iter()

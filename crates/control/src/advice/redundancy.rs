@@ -10,7 +10,7 @@ use hawiz_core::suggestion::SuggestedCommand as Command;
 impl Situation {
     pub(crate) fn restore_redundancy(&self) -> Vec<Advice> {
         let (clean_ups, silent) = (&self.work.clean_ups, self.silent());
-        let is_owed = |node: &str| clean_ups.iter().any(|it| it.node == node && it.owes == CleanUpKind::Deactivation);
+        let is_owed = |node: &str| clean_ups.iter().any(|it| it.is_deactivation_of(node));
         // `settle` does the same.
         let is_settled = |advice: &Advice| matches!(&advice.command, Command::Run { procedure: Procedure::Rejoin, node, .. } if is_owed(node));
         let mut all = Vec::new();

@@ -13,7 +13,7 @@
 //! in question can no longer be asked.
 
 use crate::data::Position;
-use crate::plan::Owned;
+use crate::plan::{Owned, Procedure};
 use crate::shell::{ShellCommand, Stdin, StdinPart};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,14 +51,23 @@ impl PendingCleanUp {
             CleanUpKind::Step(_) => format!("on {}: {} (run {})", self.node, self.why, self.run),
         }
     }
+
+    pub fn is_deactivation_of(&self, node: &str) -> bool {
+        self.node == node && self.owes == CleanUpKind::Deactivation
+    }
+}
+
+/// The procedure by which `settle` deactivates a node that has returned. A standby is useful again.
+pub fn procedure_on_return(is_replicated: bool) -> Procedure {
+    if is_replicated { Procedure::Rejoin } else { Procedure::Deactivate }
 }
 
 /// What `settle` will do about a node that is away, once it is back.
 pub fn clean_up_on_return(clean_ups: &[PendingCleanUp], node: &str, is_replicated: bool) -> &'static str {
-    match clean_ups.iter().any(|it| it.node == node && it.owes == CleanUpKind::Deactivation) {
-        true if is_replicated => "make it a standby",
-        true => "deactivate it",
-        false => "finish the clean-up",
+    match clean_ups.iter().any(|it| it.is_deactivation_of(node)).then(|| procedure_on_return(is_replicated)) {
+        Some(Procedure::Rejoin) => "make it a standby",
+        Some(_) => "deactivate it",
+        None => "finish the clean-up",
     }
 }
 
@@ -221,7 +230,7 @@ impl SystemRecord {
 
     /// Whether another node took over while this one was off, and no run has made it a standby since.
     pub fn is_replaced(&self, node: &str) -> bool {
-        self.clean_ups.iter().any(|clean_up| clean_up.node == node && clean_up.owes == CleanUpKind::Deactivation)
+        self.clean_ups.iter().any(|clean_up| clean_up.is_deactivation_of(node))
     }
 
     /// Takes the record from the journal of this control host, if that is newer and its active node cannot tell it.
@@ -256,7 +265,7 @@ impl SystemRecord {
     }
 
     fn clear_deactivation_clean_up(&mut self, node: &str) {
-        self.clean_ups.retain(|d| d.node != node || d.owes != CleanUpKind::Deactivation);
+        self.clean_ups.retain(|clean_up| !clean_up.is_deactivation_of(node));
     }
 
     pub fn add_clean_up(&mut self, clean_up: PendingCleanUp) {
