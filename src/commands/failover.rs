@@ -30,6 +30,7 @@ pub(super) fn run(site: &LoadedSite, roles: &FailoverArgs, limit: Option<Duratio
             return Err(Fatal::new(Exit::Usage, text).hint("leave it out; `hawiz rollback` undoes a run"));
         }
         loaded.rollback_after = limit.or(loaded.rollback_after);
+        loaded.names_standbys = loaded.plan.is_replicated() && output_format(common) == OutputFormat::Term;
         if !args.dryrun && !args.answer.yes && !is_interactive() {
             loaded.way_back = way_back(files, &loaded.plan);
         }
@@ -60,11 +61,9 @@ pub(super) fn run(site: &LoadedSite, roles: &FailoverArgs, limit: Option<Duratio
             warn(&format!("note: still recorded as active on {from}: {}", left.join(", ")));
         }
     }
-    for system in &run.systems {
-        if system.loaded.plan.is_replicated_failover() && output_format(common) == OutputFormat::Term {
-            // The run has its result, whatever comes of this.
-            let _ = show_standbys(common, system);
-        }
+    for system in run.systems.iter().filter(|system| system.loaded.names_standbys) {
+        // The run has its result, whatever comes of this.
+        let _ = show_standbys(common, system);
     }
     Ok(ended.exit)
 }
@@ -83,6 +82,8 @@ fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemP
         let role = match member.state {
             MemberState::Standby => "is a standby",
             MemberState::Down => "is NOT A STANDBY",
+            // The result has left its line to this one.
+            _ if loaded.plan.is_source(&member.node) => "is not known to be a standby",
             _ => continue,
         };
         let evidence =

@@ -34,6 +34,8 @@ pub(crate) struct LoadedPlan {
     pub min_interval: Option<Duration>,
     /// A planned failover without a service after this time is rolled back.
     pub rollback_after: Option<Duration>,
+    /// After the result, the command tells which nodes are standbys.
+    pub names_standbys: bool,
     pub receivers: Vec<Delivery>,
 }
 
@@ -221,6 +223,7 @@ impl LoadedFiles {
             site_folder: site.folder.clone(),
             min_interval,
             rollback_after: site.rollback_after,
+            names_standbys: false,
             receivers: Delivery::of_site(site),
         })
     }

@@ -130,7 +130,11 @@ impl PreparedRun {
         let shown = translated.map_or_else(|| Rc::clone(&plan), Rc::new);
         let remaining = (format != OutputFormat::Json).then(|| (Rc::clone(&shown), style));
         let mut views = ui::open_views(format, style, StdoutKind::current());
-        views.belongs_to(ui::Series { is_agreed: answer.is_agreed, is_in_wizard: common.in_wizard });
+        views.belongs_to(ui::Series {
+            is_agreed: answer.is_agreed,
+            is_in_wizard: common.in_wizard,
+            names_standbys: loaded.names_standbys,
+        });
         let screen = RunScreen::new(views, remaining, translator);
         let mut operator = None;
         if is_interactive() {

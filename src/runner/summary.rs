@@ -33,7 +33,7 @@ pub(super) fn show(
     let (event, exit) = combine(&Vec::from_iter(ends), moved, run);
     let style = Style::stderr(color_mode(common), verbosity(common));
     let mut views = ui::open_views(output_format(common), Style { live: false, ..style }, StdoutKind::current());
-    views.belongs_to(Series { is_agreed: false, is_in_wizard: common.in_wizard });
+    views.belongs_to(Series { is_in_wizard: common.in_wizard, ..Series::default() });
     views.begin(&Plan { failover: None, ..Plan::clone(&runs[0].prepared.plan) }, &[]);
     let utc = chrono::Utc::now().to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
     views.event(&Record { seq: 0, utc, who: runs[0].prepared.actor.clone(), event });

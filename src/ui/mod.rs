@@ -63,6 +63,8 @@ pub struct Series {
     pub is_agreed: bool,
     /// The wizard offers the next commands.
     pub is_in_wizard: bool,
+    /// The lines after the result tell which nodes are standbys.
+    pub names_standbys: bool,
 }
 
 /// One system on a screen that has those of a whole application.

@@ -154,6 +154,7 @@ impl Transcript {
         let quiet = self.style.verbose < 0;
         let verbose = self.style.verbose > 0;
         let (is_brief, is_listed) = (self.is_brief(), self.fold.as_ref().is_some_and(Fold::is_listed));
+        let is_target = |node: &String| self.fold.as_ref().is_some_and(|fold| fold.target.as_ref() == Some(node));
         match event {
             Event::StepStarted { title, node, .. } => {
                 self.current = Some((harmless(title).into_owned(), node_of_event(node)));
@@ -167,7 +168,11 @@ impl Transcript {
             }
             Event::Captured { .. } if !verbose => true,
             Event::StageStarted { .. } | Event::StageSkipped { .. } if is_brief => true,
-            Event::ProofTaken { proven: PeerStatus::LookedAt, .. } if is_listed => true,
+            Event::ProofTaken { proven: PeerStatus::LookedAt, node, .. }
+                if is_listed || is_brief && is_target(node) =>
+            {
+                true
+            }
             Event::Owed { .. } if self.is_in_wizard() => true,
             Event::RunStarted { .. } | Event::RunResumed { .. } if self.is_part && !verbose => true,
             Event::GateAnswered { .. } if self.is_part && is_brief => true,

@@ -116,6 +116,7 @@ impl StoredRun {
             way_back: None,
             min_interval: None,
             rollback_after: None,
+            names_standbys: false,
         };
         Ok(StoredRun {
             id: id.into(),

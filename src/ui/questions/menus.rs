@@ -143,18 +143,19 @@ impl QuestionRenderer {
     /// Asks the operator to attest that a node is inactive which cannot be checked.
     pub fn attest(&self, plan: &Plan, node: &str, looks: &Observations) -> Vec<String> {
         let m = self.marks();
-        let mut out = wrap_indented(&format!("Is {} inactive? hawiz cannot check it.", harmless(node)), self.width);
+        let is_lost = plan.lost_node() == Some(node);
+        let reason = if is_lost { "treats it as lost, and does not contact it in this run" } else { "cannot check it" };
+        let mut out = wrap_indented(&format!("Is {} inactive? hawiz {reason}.", harmless(node)), self.width);
         let why = match (looks.unreachable.get(node), looks.proofs.get(node)) {
-            _ if plan.lost_node() == Some(node) => {
-                "it is treated as lost; hawiz does not contact it in this run".to_string()
-            }
             (Some(why), _) => format!("it cannot be reached: {why}"),
             (None, Some((p @ (PeerStatus::CannotTell(_) | PeerStatus::Alive(_) | PeerStatus::Active(_)), _))) => {
                 plain::proven(p)
             }
             _ => "it could not be checked".to_string(),
         };
-        out.extend(wrap_indented(&format!("  {} {}", m.doubt, harmless(&why)), self.width));
+        if !is_lost {
+            out.extend(wrap_indented(&format!("  {} {}", m.doubt, harmless(&why)), self.width));
+        }
         if let Some(proof) = plan.proof.iter().find(|p| p.node == node) {
             let titles: Vec<String> = proof.steps.iter().map(|s| title(&s.title, plan, None)).collect();
             // The operator attests all of them, so none is left out.

@@ -30,6 +30,10 @@ pub(super) struct Fold {
     pub has_undone: bool,
     /// The node whose pending deactivation this run makes up for.
     cleans: Option<String>,
+    /// The result tells its role.
+    pub target: Option<String>,
+    /// The source of a planned failover, if its role is told after the result.
+    pub told_later: Option<String>,
     /// Progress lines show each change while it runs.
     has_progress: bool,
     /// The operator has agreed to the changes that are made now.
@@ -61,6 +65,8 @@ impl Fold {
             is_shipped: plan.is_shipped(),
             is_drill,
             cleans: plan.target.clone().filter(|_| deactivates),
+            target: plan.target.clone(),
+            told_later: plan.source().filter(|node| series.names_standbys && plan.is_source(node)).map(String::from),
             has_progress,
             ..Fold::default()
         }
@@ -77,7 +83,7 @@ impl Fold {
                 self.is_listed |= *by == AnsweredBy::Operator
             }
             Event::StageStarted { .. } => self.is_listed &= self.is_one_decision,
-            Event::WentUnplanned { .. } => self.is_listed = false,
+            Event::WentUnplanned { .. } => (self.is_listed, self.told_later) = (false, None),
             Event::UndoFinished { .. } => self.has_undone = true,
             Event::StepFinished { step, outcome: Outcome::Passed, .. } => drop(self.checks.insert(step.clone())),
             Event::StepFinished { step, outcome: Outcome::Done, .. } => drop(self.done.insert(step.clone())),

@@ -161,8 +161,9 @@ impl Transcript {
         if is_repeated && *attempts <= 1 && printed.as_ref().is_some_and(|f| f.tail.is_some()) {
             return out;
         }
-        let joined =
-            (shows_output && *outcome == Outcome::Passed).then(|| self.with_result(&title, tail, &node)).flatten();
+        let joined = (shows_output && *outcome == Outcome::Passed)
+            .then(|| self.with_result(&title, tail, &node, *took_ms))
+            .flatten();
         let (shows_output, title) = (shows_output && joined.is_none(), joined.unwrap_or(title));
         let mut notes = Vec::new();
         notes.extend((is_repeated && display_width(why) <= 16).then(|| harmless(why).into_owned()));
@@ -189,11 +190,10 @@ impl Transcript {
     }
 
     /// The title of a check with what it has printed, if both fit on one line of a brief transcript.
-    fn with_result(&self, title: &str, output: &str, node: &str) -> Option<String> {
-        const MARK_AND_DURATION: usize = 14;
+    fn with_result(&self, title: &str, output: &str, node: &str, ms: u64) -> Option<String> {
         let output = output.trim();
         let text = format!("{title}: {}", harmless(output));
-        let fits = display_width(&text) + display_width(node) + MARK_AND_DURATION <= self.style.width;
+        let fits = self.result(&Outcome::Passed, &text, &[node.into()], ms, "").len() == 1;
         (self.is_brief() && fits && !output.contains('\n')).then_some(text)
     }
 

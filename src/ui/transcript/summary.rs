@@ -22,7 +22,7 @@ impl Transcript {
             let has_succeeded = *verdict == Verdict::Completed;
             skipped.retain(|(step, _)| !fold.unneeded.contains(step));
             skipped = by_reason(skipped);
-            nodes.retain(|_| fold.has_roles || !has_succeeded);
+            nodes.retain(|(node, _)| !has_succeeded || fold.has_roles && fold.told_later.as_ref() != Some(node));
             // The wizard offers the commands of hawiz, but not those that a failed undo has left.
             let is_offered = fold.series.is_in_wizard && *verdict != Verdict::Stuck;
             next.retain(|step| !is_offered || !matches!(step, NextStep::Command { .. }));
