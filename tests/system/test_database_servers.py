@@ -18,6 +18,13 @@ SCRIPTS = ROOT / "tests/scripts/databases"
 APART = "unshare --user --map-user=1000 --map-group=1000 --keep-caps --net"
 SERVERS = {"postgres": "postgres", "mariadb": "mariadbd", "valkey": "valkey-server or redis-server"}
 ROUTERS = {"haproxy": "haproxy", "pgbouncer": "pgbouncer", "dns": "named", "commands": "ip"}
+# The other cases of `postgres.sh` run with a virtual IP only.
+CASES_WITH_ROUTER = [
+    "a_standby_whose_replay_is_frozen_refuses_the_failover",
+    "a_primary_without_a_database_that_takes_writes_gives_no_service",
+    "a_planned_failover_loses_no_acknowledged_write",
+    "a_synchronous_primary_is_lost_and_comes_back_as_a_standby",
+]
 
 pytestmark = pytest.mark.sees_all_processes
 
@@ -48,7 +55,7 @@ def test_servers_set_up_by_hand(script: Script, case: str) -> None:
 
 
 @pytest.mark.long
-@cases({f"postgres-{route}": story("postgres", route) for route in ROUTERS})
+@cases({f"postgres-{route}": Script(CASES_WITH_ROUTER, story("postgres", route).command) for route in ROUTERS})
 def test_lost_primary_with_a_route(script: Script, case: str) -> None:
     script.play(case)
 

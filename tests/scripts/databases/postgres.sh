@@ -40,11 +40,10 @@ hz activate --on a --yes
 for node in b c; do renew "$node"; done
 
 case_an_address_that_cannot_be_added_refuses_the_failover_before_the_stop() {
-  [ "$route" != vip ] || refused 4 "no interface is in the network of 10.98.0.1" failover --from a --to b --yes --set vip=10.98.0.1
+  refused 4 "no interface is in the network of 10.98.0.1" failover --from a --to b --yes --set vip=10.98.0.1
 }
 
 case_a_start_that_fails_for_the_access_rules_gets_no_new_copy() {
-  [ "$route" = vip ] || return 0
   pg_ctl stop -s -D "$dir/c"
   echo 'host all app 10.0.0.5 trust' >>"$dir/c/pg_hba.conf"
   # The times of the file and of the log are compared in seconds.
@@ -63,7 +62,6 @@ case_a_standby_whose_replay_is_frozen_refuses_the_failover() {
 }
 
 case_a_standby_that_would_hold_up_the_stop_is_named_before_the_question() {
-  [ "$route" = vip ] || return 0
   at a "alter system set wal_sender_timeout = '10min'"
   at a "select pg_reload_conf()"
   all_have 500057
@@ -87,7 +85,6 @@ case_a_primary_without_a_database_that_takes_writes_gives_no_service() {
 }
 
 case_a_node_that_is_rewound_to_an_older_timeline_keeps_nothing_of_its_own() {
-  [ "$route" = vip ] || return 0
   # A rewind reads its WAL from the last common checkpoint on.
   at c "alter system set wal_keep_size = '256MB'"
   at c "select pg_reload_conf(), pg_promote()"
