@@ -203,6 +203,23 @@ def no_copy_is_missed_while_the_service_is_stopped(_: None) -> None:
         b.order("arrivals", fails=True, says="no copy has arrived for 11 min")
 
 
+def a_copy_of_a_run_counts_while_the_timer_makes_the_next_one(_: None) -> None:
+    with nodes() as (a, b):
+        (a.run / "pause").unlink()
+        a.sh("echo new >new")
+        a.stand_in("rsync", "touch /run/waits; until test -e /run/go; do sleep 0.05; done")
+        copy = a.start("timer")
+        until((a.home / "run/waits").exists, "the timer copies")
+        try:
+            a.order("has-sent", "b")
+        finally:
+            (a.home / "run/go").touch()
+            copy.communicate()
+        (b.home / "run/app").touch()
+        a.order("timer", fails=True, says="the service runs there")
+        a.order("has-sent", "b", fails=True, says="is not complete")
+
+
 def renamed_and_vanished_files_make_a_copy_doubtful(_: None) -> None:
     with nodes() as (a, b):
         a.sh("mkdir cur; cd cur; touch $(seq 90)")
@@ -496,6 +513,7 @@ CASES = [
     the_operator_can_take_the_doubtful_copy_and_so_does_the_drill,
     a_site_that_stays_busy_is_reported_and_does_not_fall_back_far,
     no_copy_is_missed_while_the_service_is_stopped,
+    a_copy_of_a_run_counts_while_the_timer_makes_the_next_one,
     renamed_and_vanished_files_make_a_copy_doubtful,
     a_log_and_new_files_leave_a_copy_consistent,
     a_file_that_vanishes_while_rsync_reads_fails_no_copy,

@@ -87,12 +87,13 @@ attempt() {
     failures=1
     cause=$(grep -v '^[[:space:]]*$\|^note: \|^rsync error: \|Broken pipe\|unexpectedly closed' "$run/said" | tail -n 1)
     hint "$store/failed.$peer" "${cause:-it ended with $result}"
-    rm -f "$run/answer.$peer"
+    rm -f "$run/answer.$peer" "$run/has-sent.$peer"
   fi
 }
 
 greet() {
-  rm -f "$run/has-sent.$peer"
+  # A run checks its copy again at its end. The timer may have begun the next one by then.
+  [ "$channel" = timer ] || rm -f "$run/has-sent.$peer"
   marking "$folders$NL" ask begin "$(offer)" "$last" "$(issued_to "$peer")" </dev/null >"$run/answer.$peer"
 }
 
