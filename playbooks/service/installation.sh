@@ -7,6 +7,14 @@ _sv_own_processes() {
   [ -n "$units" ] || [ -z "$port" ] || _sv_listeners -tn "sport = :$port"
 }
 
+# Prints those that have run for ten seconds, or for half the age of the service. A program that it calls for a moment,
+# such as psql, would be seen only by chance, and would make the configuration of the database its own.
+_sv_lasting_processes() {
+  for sv_pid in $(_sv_own_processes) self; do cat "/proc/$sv_pid/stat" 2>/dev/null || :; done | awk '
+    { pid[NR] = $1; sub(/.*[)] /, ""); start[NR] = now = $20 + 0; if (NR == 1 || now < first) first = now }
+    END { for (i = 1; i < NR; i++) if (now - start[i] >= 1000 || now - start[i] >= (now - first) / 2) print pid[i] }'
+}
+
 # Copies the lines whose first field is a path that no failover moves. The fields are separated by tabs.
 _sv_outside() {
   sv_moved=$(printf '%s\n' "$folders" "$mount" | while IFS= read -r sv_folder; do
@@ -78,12 +86,13 @@ _sv_packages() {
 # Prints the packages, the programs and the places in /etc that the service uses. A place is its own
 # if a package or a command line has it, or if it is called like a program or its package. The packages of modules and folders count too.
 _sv_installed_parts() {
-  # shellcheck disable=SC2046
-  sv_paths=$(_sv_named_paths $(_sv_own_processes) | grep -x '[-+@/._A-Za-z0-9]*' | sort -u)
+  sv_lasting=$(_sv_lasting_processes)
+  # shellcheck disable=SC2086
+  sv_paths=$(_sv_named_paths $sv_lasting | grep -x '[-+@/._A-Za-z0-9]*' | sort -u)
   # shellcheck disable=SC2086
   sv_files=$([ -z "$units" ] || systemctl show -p FragmentPath $units 2>/dev/null | sed -n 's|^FragmentPath=/|/|p')
-  # shellcheck disable=SC2046
-  sv_files="$sv_files $({ _sv_modules $(_sv_own_processes); printf '%s\n' "$folders"; } | grep -x '/[-+@/._A-Za-z0-9]*')"
+  # shellcheck disable=SC2086
+  sv_files="$sv_files $({ _sv_modules $sv_lasting; printf '%s\n' "$folders"; } | grep -x '/[-+@/._A-Za-z0-9]*')"
   # shellcheck disable=SC2046,SC2086
   {
     printf '%s\n' "$sv_paths"

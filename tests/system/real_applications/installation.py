@@ -66,6 +66,21 @@ def the_settings_of_an_application_that_the_server_runs_count(hosts: Site) -> No
     hosts.both("rm -r /etc/mailer /etc/shop /etc/notes/mailer.conf /etc/notes/shop.conf")
 
 
+def a_program_that_is_called_for_a_moment_brings_no_configuration(hosts: Site) -> None:
+    def call(script: str) -> None:
+        groups = "$(find /sys/fs/cgroup -path '*/notes.service/cgroup.procs')"
+        hosts.on(A, f"""cat >/run/calls <<'END'\nfor group in {groups}; do echo $$ >$group; done\n{script}\nEND
+            systemd-run -q --collect sh /run/calls; until pgrep -x courier >/dev/null; do sleep 0.1; done""")
+
+    protect(hosts, "/srv/data/notes")
+    hosts.both("cp /bin/sleep /usr/local/bin/courier; mkdir -p /etc/courier; uname -n | cksum >/etc/courier/rules")
+    call("while [ -e /run/calls ]; do courier 1 & sleep 0.3; done")
+    hosts.hawiz("check", "failover", "--strict")
+    call("exec courier 999")
+    until(lambda: "`file /etc/courier/rules` differs" in hosts.attempt("check", "failover", "--strict")[1], "a lasting one counts")
+    hosts.both("rm -rf /run/calls /etc/courier; pkill -x courier || :")
+
+
 def a_failover_to_a_full_disk_is_refused(hosts: Site) -> None:
     protect(hosts, "/srv/data/notes")
     hosts.on(B, "mount -t tmpfs -o size=1m,nr_inodes=1 disk /srv/data/notes")
@@ -110,6 +125,7 @@ STORY = Story(
         linked_files_and_named_certificates_count,
         hidden_files_modes_and_served_folders_count_but_unused_files_do_not,
         the_settings_of_an_application_that_the_server_runs_count,
+        a_program_that_is_called_for_a_moment_brings_no_configuration,
         a_failover_to_a_full_disk_is_refused,
     ],
 )
