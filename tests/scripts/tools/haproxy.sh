@@ -155,7 +155,7 @@ print(s.makefile().read())' >named.state
 }
 
 case_the_undo_takes_sessions_and_stuck_clients_from_a_backup_server() {
-  ! haproxy -v | grep -q 'version 1\.8\.0' || return 0
+  ! haproxy -v | grep -q 'version 1\.8\.0' || { skip 'it needs a later HAProxy than 1.8.0'; return; }
   bystander
   steps 0 "$(only standby)"
   connect 7020
@@ -168,7 +168,7 @@ case_the_undo_takes_sessions_and_stuck_clients_from_a_backup_server() {
 }
 
 case_a_server_of_equal_rank_keeps_them_with_a_note() {
-  ! haproxy -v | grep -q 'version 1\.8\.0' || return 0
+  ! haproxy -v | grep -q 'version 1\.8\.0' || { skip 'it needs a later HAProxy than 1.8.0'; return; }
   steps 0 "$(only equal)"
   connect 7030
   await connections 1 7002
