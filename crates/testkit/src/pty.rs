@@ -42,6 +42,11 @@ pub fn read(master: &impl AsFd) -> Option<Vec<u8>> {
     (count > 0).then(|| piece[..count].to_vec())
 }
 
+/// For a program that has ended: it may have written since the last read.
+pub fn read_rest(master: &impl AsFd) -> Vec<u8> {
+    std::iter::from_fn(|| read(master)).flatten().collect()
+}
+
 /// Kills the child when the test ends.
 pub struct ChildGuard(pub Child);
 
@@ -87,6 +92,7 @@ pub fn type_answers_to(
             continue;
         }
         if let Some(status) = child.0.try_wait().expect("it is a child of ours") {
+            raw.extend(read_rest(&master));
             break status;
         }
         assert!(began.elapsed() < patience, "it hangs:\n{}", String::from_utf8_lossy(&raw));

@@ -281,6 +281,7 @@ impl Sandbox {
                 continue;
             }
             if let Some(status) = child.0.try_wait().expect("it is a child of ours") {
+                raw.extend(testkit::pty::read_rest(&master));
                 break status.code();
             }
             let screen = strip_escapes(&raw);

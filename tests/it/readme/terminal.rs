@@ -134,6 +134,7 @@ pub fn screens_with_keys(program: &Command, prompts: &[&str], keys: &[&str]) -> 
             continue;
         }
         if let Some(status) = child.try_wait().expect("it is a child of ours") {
+            screen.take(&testkit::pty::read_rest(&master));
             break status.code();
         }
         let text = screen.text();
