@@ -5,7 +5,7 @@
 use crate::cli::{GlobalArgs, RunArgs};
 use crate::console::{CommandResult, print_wrapped};
 use crate::load::{LoadedFiles, LoadedPlan, LoadedSite, System};
-use crate::runner::preview::{self, print_changes, print_list, print_obstacles};
+use crate::runner::preview::{self, print_changes, print_list, print_obstacles, print_unlikely_changes};
 use crate::runner::readiness::{self, read_only_fleet};
 use crate::runner::series::{each_node, each_system, has_ended_well};
 use crate::runner::situation::present;
@@ -51,6 +51,7 @@ fn remove(system: &System, named: &[String], args: &RunArgs) -> CommandResult {
     }
     print_changes(common, &previews);
     print_list(common, "Then:", &records);
+    print_unlikely_changes(common, previews.iter());
     let Some(agreed) = preview::ask(common, args, "uninstall")? else { return Ok(Exit::Declined) };
     let exit = each_node(system, &Procedure::Uninstall, &nodes, |_| &agreed)?;
     if !has_ended_well(exit) {

@@ -15,7 +15,7 @@ use crate::ui::plan::status::{StepStatus, step_status};
 use crate::ui::short::Known;
 use anyhow::Context;
 use hawiz_control::refusals::{node_refusals, of_neighbours, refusals};
-use hawiz_control::setup::Preview;
+use hawiz_control::setup::{ListedChange, Preview};
 use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
@@ -72,11 +72,11 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
             let has_check = matches!(&step.what, StepKind::Change(change) if change.done.is_some());
             let is_open = step.when.is_some() && seen.one(&step.instance, LookPurpose::When).is_none();
             let is_certain = is_likely && (is_lacking.is_some() || !has_check && !is_open);
-            preview.changes.push(match is_likely {
+            let text = match is_likely {
                 true => title + if is_certain { "" } else { ", if needed" } + &command.unwrap_or_default(),
-                // An earlier change may still make its condition true.
-                false => format!("{title}: nothing to do at present"),
-            });
+                false => title,
+            };
+            preview.changes.push(ListedChange { text, is_likely });
             preview.is_needed |= is_likely && is_lacking.is_some_and(|look| look.node == node);
             preview.stops |= is_likely && stops_something(step);
         }
@@ -141,16 +141,29 @@ pub(crate) fn print_changes(common: &GlobalArgs, previews: &[Preview]) {
         Vec::from_iter(change.split(' ').map(|word| if word == preview.node { "the node" } else { word })).join(" ")
     };
     let is_common = |change: &String| {
-        previews.len() > 1
-            && previews.iter().all(|other| other.changes.iter().any(|its| general(other, its) == *change))
+        previews.len() > 1 && previews.iter().all(|other| other.texts(true).any(|its| general(other, its) == *change))
     };
-    let of_first = previews.iter().take(1).flat_map(|first| first.changes.iter().map(|change| general(first, change)));
+    let of_first = previews.iter().take(1).flat_map(|first| first.texts(true).map(|change| general(first, change)));
     print_list(common, "For each node:", &Vec::from_iter(of_first.filter(is_common)));
     for preview in previews {
-        let own = preview.changes.iter().filter(|change| !is_common(&general(preview, change)));
+        let own = preview.texts(true).filter(|change| !is_common(&general(preview, change)));
         print_list(common, &format!("For {}:", preview.node), own);
     }
     print_warnings(common, previews);
+}
+
+/// The question covers these changes too, so they are listed, but apart from those that will be made.
+pub(crate) fn print_unlikely_changes<'p>(common: &GlobalArgs, previews: impl Iterator<Item = &'p Preview>) {
+    let mut all: Vec<(&String, Vec<&str>)> = Vec::new();
+    for (node, text) in previews.flat_map(|preview| preview.texts(false).map(|text| (preview.node.as_str(), text))) {
+        match all.iter_mut().find(|(known, _)| *known == text) {
+            Some((_, nodes)) if nodes.contains(&node) => {}
+            Some((_, nodes)) => nodes.push(node),
+            None => all.push((text, vec![node])),
+        }
+    }
+    let lines = Vec::from_iter(all.iter().map(|(text, nodes)| format!("{}: {text}", nodes.join(", "))));
+    print_list(common, "Skipped, unless another change makes them necessary:", &lines);
 }
 
 pub(crate) fn print_warnings(common: &GlobalArgs, previews: &[Preview]) {

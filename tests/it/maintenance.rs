@@ -84,6 +84,17 @@ step = [
 }
 
 #[test]
+fn a_change_whose_condition_is_false_is_listed_apart_from_those_that_will_be_made() {
+    let step = "[[setup.step]]\nname = 'Take the data'\nwhen.sh = '[ $node = a ]'\nrun.sh = ':'\nundo.none = 'no'\n";
+    let cluster = pair("");
+    cluster.playbook(&format!("{PLAYBOOK}{}", PROCEDURES.replace("[[uninstall]]", &format!("{step}[[uninstall]]"))));
+    let said = cluster.hawiz(&FINISH).exits_with(0).out;
+    let (made, skipped) = said.split_once("Skipped, unless another change makes them necessary:\n").expect(&said);
+    assert!(skipped.starts_with("  b: Take the data\n"), "{said}");
+    assert!(made.contains("\n  Take the data") && made.matches("Take the data").count() == 1, "{said}");
+}
+
+#[test]
 fn a_runbook_gets_only_the_runs_of_setup() {
     let cluster = running_pair();
     cluster.hawiz(&["setup", "all", "--yes"]).exits_with(0);

@@ -13,6 +13,14 @@ use hawiz_playbook::playbook::Playbook;
 /// The shipped procedure that copies files of the configuration to a standby.
 pub const SYNC_FILES: &str = "sync-files";
 
+/// A change that a run may make.
+#[derive(PartialEq)]
+pub struct ListedChange {
+    pub text: String,
+    /// Otherwise its condition is false now, but an earlier change may still make it true.
+    pub is_likely: bool,
+}
+
 /// What the run of a procedure on one node would do.
 #[derive(Default)]
 pub struct Preview {
@@ -20,7 +28,7 @@ pub struct Preview {
     pub obstacles: Vec<String>,
     /// Those of them that come from a check with `early = false`.
     pub late_obstacles: Vec<String>,
-    pub changes: Vec<String>,
+    pub changes: Vec<ListedChange>,
     pub warnings: Vec<String>,
     /// A check has shown that the node itself needs one of the changes.
     pub is_needed: bool,
@@ -32,6 +40,13 @@ pub struct Preview {
 
 /// Checks what a procedure would do on each of these nodes.
 pub type Previewer<'a> = &'a dyn Fn(Procedure, &[String]) -> Result<Vec<Preview>, Fatal>;
+
+impl Preview {
+    /// The texts of the likely changes, or of the others.
+    pub fn texts(&self, are_likely: bool) -> impl Iterator<Item = &String> {
+        self.changes.iter().filter(move |change| change.is_likely == are_likely).map(|change| &change.text)
+    }
+}
 
 /// What one system needs.
 pub struct Proposal {
@@ -293,7 +308,8 @@ mod tests {
     #[test]
     fn only_a_later_node_may_wait_for_the_set_up_of_another() {
         let late = |node: &String| {
-            let (obstacles, changes) = (owned(vec!["address", "package"]), owned(vec!["stop"]));
+            let obstacles = owned(vec!["address", "package"]);
+            let changes = vec![ListedChange { text: "stop".into(), is_likely: true }];
             Preview {
                 node: node.clone(),
                 obstacles,

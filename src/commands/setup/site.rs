@@ -6,10 +6,12 @@
 use crate::cli::{AnswerArgs, FailoverArgs, RunArgs};
 use crate::console::{CommandResult, is_interactive, print_wrapped, warn};
 use crate::load::System;
-use crate::runner::preview::{self, print_changes, print_list, print_obstacles, print_warnings};
+use crate::runner::preview::{
+    self, print_changes, print_list, print_obstacles, print_unlikely_changes, print_warnings,
+};
 use crate::runner::series::{each_node, has_ended_well, print_heading, run_on};
 use crate::runner::situation::present;
-use hawiz_control::setup::{self, Preview, Proposal};
+use hawiz_control::setup::{self, ListedChange, Preview, Proposal};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
@@ -116,17 +118,20 @@ fn show(system: &System, proposal: &mut Proposal, active: &str, args: &RunArgs) 
     let roles = proposal.role_changes(active, &previewer(system, args))?;
     let mut later =
         Vec::from_iter(roles.deactivate.iter().map(|node| format!("Deactivate {node}, if it still takes writes")));
+    let mut activation = None;
     if roles.activate {
         later.push(format!("Activate {active} (steps that are already done are skipped)"));
         // The node serves already, so its present state tells what the activation will change.
         if proposal.procedure == Procedure::Adopt {
-            let changes = previewer(system, args)(Procedure::Activate, &[active.into()])?.remove(0).changes;
-            let is_new = |change: &&String| proposal.previews.iter().all(|it| !it.changes.contains(change));
-            later.extend(changes.iter().filter(is_new).map(|change| format!("- {change}")));
+            let mut preview = previewer(system, args)(Procedure::Activate, &[active.into()])?.remove(0);
+            preview.changes.retain(|change| proposal.previews.iter().all(|it| !it.changes.contains(change)));
+            later.extend(preview.texts(true).map(|change| format!("- {change}")));
+            activation = Some(preview);
         }
     }
     later.extend(roles.make_standby.iter().map(|node| format!("Make {node} a standby of {active}")));
     print_list(&system.common, "Then:", &later);
+    print_unlikely_changes(&system.common, proposal.previews.iter().chain(&activation));
     let is_needed = !later.is_empty() || proposal.previews.iter().any(|preview| !preview.changes.is_empty());
     // An adoption asks for less than `setup`, so the check afterwards may still miss something.
     match proposal.procedure {
@@ -191,7 +196,9 @@ fn repair(system: &System, nodes: &[String], active: Option<&str>, args: &RunArg
     let keeper = || if is_interactive() { choose(system, nodes) } else { Ok(None) };
     let repairs = setup::repairs(nodes, active, &previewer(system, args), keeper)?;
     let command = |node: &str| SuggestedCommand::run(Procedure::SetupServer, node, system.heading());
-    let offer = |preview: &Preview| format!("{}: {}", command(&preview.node), preview.changes.join("; "));
+    let text = |change: &ListedChange| format!("{}{}", change.text, if change.is_likely { "" } else { ", if needed" });
+    let offer =
+        |it: &Preview| format!("{}: {}", command(&it.node), Vec::from_iter(it.changes.iter().map(text)).join("; "));
     print_list(&system.common, "hawiz can make these repairs:", &Vec::from_iter(repairs.iter().map(offer)));
     if !is_interactive() {
         return Ok(false);
