@@ -205,7 +205,7 @@ impl Transcript {
             Event::Captured { .. } => false,
             Event::RunStarted { .. } | Event::RunResumed { .. } | Event::Chosen { .. } => quiet,
             // The answer is still on the screen.
-            Event::GateAnswered { by, .. } => quiet || (self.style.live && *by == AnsweredBy::Operator),
+            Event::GateAnswered { by, .. } => quiet || ((self.style.live || is_brief) && *by == AnsweredBy::Operator),
             Event::ServiceTried { .. } | Event::ServiceSeen { .. } | Event::DataCompared(_) => true,
             Event::GateAsked { .. } | Event::GateAnsweredEarly { .. } | Event::OperatorTime { .. } | Event::Other => {
                 true

@@ -213,7 +213,7 @@ fn the_standby_with_the_most_data_takes_over() {
     let store = Store::new(PROBE, &["off 10", "standby 7", "standby 9\nlast-write 120"]);
     store.both("failover --from a --to b --unplanned --attest a", 4, "hawiz failover --from a --to c --unplanned");
     store.0.write_file("w/link-down", "");
-    store.both("failover --from a --unplanned --attest a", 0, "The data on c is as of 2 min ago");
+    store.both("failover --from a --unplanned --attest a", 0, "The newest data on c is at most 2 min old");
     assert_eq!(store.role("c"), "primary");
 }
 

@@ -6,9 +6,13 @@ use testkit::{CommandOutput, TestCluster, one_node, pty, step};
 
 /// On a terminal of 100 columns. A question is declined.
 pub fn on_terminal(cluster: &TestCluster, args: &[&str]) -> CommandOutput {
+    answering(cluster, args, b"n\r")
+}
+
+fn answering(cluster: &TestCluster, args: &[&str], keys: &[u8]) -> CommandOutput {
     let mut is_asked = false;
     pty::type_answers(cluster, args, Duration::from_secs(120), |screen| {
-        (screen.contains("[?]") && !std::mem::replace(&mut is_asked, true)).then(|| b"n\r".to_vec())
+        (screen.contains("[?]") && !std::mem::replace(&mut is_asked, true)).then(|| keys.to_vec())
     })
 }
 
@@ -59,6 +63,24 @@ fn a_change_that_is_done_until_an_earlier_one_runs_is_shown_as_conditional() {
     let keep = "[[activate.step]]\nname = 'Keep'\nrun.sh = ':'\ndone.sh = ':'\nundo.none = 'no'\n";
     cluster.playbook(&format!("{PLAYBOOK}{keep}"));
     cluster.hawiz(&["failover", "--dryrun"]).exits_with(0).prints("Keep, if needed");
+}
+
+#[test]
+fn a_result_counts_the_listed_changes_that_were_not_needed() {
+    let cluster = pair("");
+    let keep = "[[activate.step]]\nname = 'Keep'\nrun.sh = ':'\ndone.sh = ':'\nundo.none = 'no'\n";
+    cluster.playbook(&format!("{PLAYBOOK}{keep}"));
+    answering(&cluster, &["failover"], b"y\r").exits_with(0).prints("3 changes made, 1 not needed");
+}
+
+#[test]
+fn a_question_names_the_steps_that_a_rollback_would_undo_if_they_are_fewer() {
+    let cluster = pair("");
+    let change = |n: u8| format!("[[activate.step]]\nname = 'Send {n}'\nrun.sh = 'echo {n}'\nundo.none = 'no'\n");
+    for (changes, told) in [(2, "undo all but steps 4, 5 ("), (4, "undo only steps 1, 2, 3 (")] {
+        cluster.playbook(&format!("{PLAYBOOK}{}", String::from_iter((0..changes).map(change))));
+        on_terminal(&cluster, &["failover"]).exits_with(3).prints(told);
+    }
 }
 
 #[test]

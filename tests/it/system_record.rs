@@ -178,7 +178,7 @@ fn the_deactivation_of_an_attested_node_remains_pending_until_it_is_settled() {
         "epoch TIME",
         "active a",
         "run RUN2",
-        "debt b |  | RUN2 | an operator attested that it is off",
+        "debt b |  | RUN2 | an operator attested that it was inactive",
         "debt a | fragile/go/breaks@a | RUN2 | `Breaks` failed: exit 3",
     ];
     assert_eq!(register(&cluster, "a"), owed);
@@ -199,7 +199,7 @@ fn the_deactivation_of_an_attested_node_remains_pending_until_it_is_settled() {
     let status =
         cluster.hawiz(&["status"]).exits_with(4).prints("\n    To finish the clean-up, deactivate b:  hawiz settle\n");
     assert!(
-        status.out.contains("\n    pending: b was not deactivated: an operator attested that it is off"),
+        status.out.contains("\n    pending: b was not deactivated: an operator attested that it was inactive"),
         "{}",
         status.out
     );

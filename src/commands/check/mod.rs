@@ -185,15 +185,13 @@ fn summary(plan: &Plan, inspection: &Inspection, observations: &Observations, st
         lines.push(format!("  {} {passed}", style.paint(Emphasis::Good, symbols.yes)));
     }
     let later = checks_during_run(plan, observations);
+    let run = if plan.failover.is_some() { "failover" } else { "run" };
     for title in later.iter().take(MAX_LATER) {
-        lines.push(format!("  {} {}  (to be checked during the run)", symbols.not_yet, escape_line(title)));
+        lines.push(format!("  {} The {run} will check: {}", symbols.not_yet, escape_line(title)));
     }
     if later.len() > MAX_LATER {
-        lines.push(format!(
-            "  {} {} more can be checked only during the run",
-            symbols.not_yet,
-            later.len() - MAX_LATER
-        ));
+        let more = count(later.len() - MAX_LATER, "more check", "more checks");
+        lines.push(format!("  {} The {run} will make {more}", symbols.not_yet));
     }
     lines.iter().flat_map(|line| wrap_indented(line, style.line_width())).map(|line| line + "\n").collect()
 }

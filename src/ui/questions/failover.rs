@@ -181,13 +181,18 @@ fn way_back(plan: &Plan, rows: &[Row], folded: &[Row]) -> Vec<String> {
     let stays = |step: &Step| matches!(step.undo(), Some(Undo::None(_)));
     let numbers = Vec::from_iter(numbered().filter(|(step, _)| stays(step)).map(|(_, number)| number.to_string()));
     let others = folded.iter().filter(|row| stays(row.step)).count();
-    let word = if numbers.len() > 1 { "steps" } else { "step" };
+    let steps =
+        |numbers: &[String]| format!("{} {}", if numbers.len() > 1 { "steps" } else { "step" }, numbers.join(", "));
+    let undone = Vec::from_iter(numbered().filter(|(step, _)| !stays(step)).map(|(_, number)| number.to_string()));
     let mut staying: Vec<String> = Vec::new();
-    staying.extend((!numbers.is_empty()).then(|| format!("{word} {}", numbers.join(", "))));
+    staying.extend((!numbers.is_empty()).then(|| steps(&numbers)));
     staying.extend((others > 0).then(|| count(others, "unlisted change", "unlisted changes")));
     vec![match numbers.len() + others {
         0 => "All steps can be rolled back.".into(),
         all if all == rows.len() + folded.len() => "A rollback would undo none of these steps.".into(),
+        _ if others == folded.len() && undone.len() < numbers.len() => {
+            format!("A rollback would undo only {} (v shows why).", steps(&undone))
+        }
         _ => format!("A rollback would undo all but {} (v shows why).", staying.join(" and ")),
     }]
 }

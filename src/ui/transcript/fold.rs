@@ -43,6 +43,8 @@ pub(super) struct Fold {
     done: BTreeSet<String>,
     /// The instances of the changes that clients notice.
     noticed: BTreeSet<String>,
+    /// Those of them that the run has found to be unnecessary.
+    spared: BTreeSet<String>,
     /// The changes that no line has counted yet.
     changes: Vec<Made>,
     /// Steps that were not required, as the summary calls them.
@@ -78,6 +80,11 @@ impl Fold {
     }
 
     pub fn note(&mut self, event: &Event) {
+        if let Event::StepFinished { step, outcome: Outcome::Already | Outcome::Skipped(_), .. } = event
+            && self.noticed.contains(step)
+        {
+            self.spared.insert(step.clone());
+        }
         match event {
             Event::GateAnswered { by, .. } | Event::GateAnsweredEarly { by, .. } => {
                 self.is_listed |= *by == AnsweredBy::Operator
@@ -143,7 +150,10 @@ impl Fold {
         let (checks, changes) = (std::mem::take(&mut self.checks).len(), std::mem::take(&mut self.done).len());
         let has_uncounted = !std::mem::take(&mut self.changes).is_empty();
         let checks = (checks > 0).then(|| count(checks, "check passed", "checks passed"));
-        let changes = has_uncounted.then(|| count(changes, "change made", "changes made"));
+        // The question has listed changes that got no line, which must not look as if they were forgotten.
+        let spared = if self.is_one_decision && self.is_listed { self.spared.len() } else { 0 };
+        let unneeded = if spared > 0 { format!(", {spared} not needed") } else { String::new() };
+        let changes = (has_uncounted || spared > 0).then(|| count(changes, "change made", "changes made") + &unneeded);
         changes.into_iter().chain(checks).reduce(|one, other| format!("{one}; {other}"))
     }
 }

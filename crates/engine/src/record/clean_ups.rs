@@ -40,7 +40,7 @@ pub(super) fn deactivation_clean_ups(run: &Run, prover: &Prover) -> Vec<PendingC
         is_temporary: false,
     };
     let unchecked = prover.status.iter().filter_map(|(node, proven)| match proven {
-        PeerStatus::Attested => Some((node, "an operator attested that it is off")),
+        PeerStatus::Attested => Some((node, "an operator attested that it was inactive")),
         PeerStatus::Fenced(_) => Some((node, "its power was cut")),
         _ => None,
     });
