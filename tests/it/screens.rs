@@ -66,11 +66,14 @@ fn a_change_that_is_done_until_an_earlier_one_runs_is_shown_as_conditional() {
 }
 
 #[test]
-fn a_result_counts_the_listed_changes_that_were_not_needed() {
-    let cluster = pair("");
+fn a_result_mentions_the_listed_changes_that_were_not_made() {
     let keep = "[[activate.step]]\nname = 'Keep'\nrun.sh = ':'\ndone.sh = ':'\nundo.none = 'no'\n";
-    cluster.playbook(&format!("{PLAYBOOK}{keep}"));
-    answering(&cluster, &["failover"], b"y\r").exits_with(0).prints("3 changes made, 1 not needed");
+    for (step, totals) in [("", "3 changes made"), (keep, "3 changes made, the others already done or skipped")] {
+        let cluster = pair("");
+        cluster.playbook(&format!("{PLAYBOOK}{step}"));
+        let said = answering(&cluster, &["failover"], b"y\r").exits_with(0).prints(totals);
+        assert_eq!(said.out.contains("the others"), !step.is_empty(), "{}", said.out);
+    }
 }
 
 #[test]

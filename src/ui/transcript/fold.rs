@@ -43,8 +43,8 @@ pub(super) struct Fold {
     done: BTreeSet<String>,
     /// The instances of the changes that clients notice.
     noticed: BTreeSet<String>,
-    /// Those of them that the run has found to be unnecessary.
-    spared: BTreeSet<String>,
+    /// One of them was already done, or its condition was false.
+    has_left_out: bool,
     /// The changes that no line has counted yet.
     changes: Vec<Made>,
     /// Steps that were not required, as the summary calls them.
@@ -80,10 +80,8 @@ impl Fold {
     }
 
     pub fn note(&mut self, event: &Event) {
-        if let Event::StepFinished { step, outcome: Outcome::Already | Outcome::Skipped(_), .. } = event
-            && self.noticed.contains(step)
-        {
-            self.spared.insert(step.clone());
+        if let Event::StepFinished { step, outcome: Outcome::Already | Outcome::Skipped(_), .. } = event {
+            self.has_left_out |= self.noticed.contains(step);
         }
         match event {
             Event::GateAnswered { by, .. } | Event::GateAnsweredEarly { by, .. } => {
@@ -151,9 +149,9 @@ impl Fold {
         let has_uncounted = !std::mem::take(&mut self.changes).is_empty();
         let checks = (checks > 0).then(|| count(checks, "check passed", "checks passed"));
         // The question has listed changes that got no line, which must not look as if they were forgotten.
-        let spared = if self.is_one_decision && self.is_listed { self.spared.len() } else { 0 };
-        let unneeded = if spared > 0 { format!(", {spared} not needed") } else { String::new() };
-        let changes = (has_uncounted || spared > 0).then(|| count(changes, "change made", "changes made") + &unneeded);
+        let has_others = self.has_left_out && self.is_one_decision && self.is_listed;
+        let others = if has_others { ", the others already done or skipped" } else { "" };
+        let changes = (has_uncounted || has_others).then(|| count(changes, "change made", "changes made") + others);
         changes.into_iter().chain(checks).reduce(|one, other| format!("{one}; {other}"))
     }
 }
