@@ -3,7 +3,7 @@
 use super::SystemStatus;
 use crate::load::relative_to_cwd;
 use crate::runner::check_results::{Detail, check_table, comparisons, failed_checks, unexplained};
-use crate::ui::layout::{without_numbers, wrap_indented};
+use crate::ui::layout::{count, without_numbers, wrap_indented};
 use crate::ui::report::command_lines;
 use crate::ui::table::{Overflow, table};
 use crate::ui::{Emphasis, Style, parse_time};
@@ -141,7 +141,7 @@ impl SystemStatus {
         let more = faults.split_off(faults.len().min(MAX_FAULTS)).len();
         faults.iter().for_each(|fault| screen.add(format!("check failed: {fault}")));
         if more > 0 {
-            screen.add(format!("{more} more checks are false"));
+            screen.add(format!("{} failed", count(more, "more check", "more checks")));
         }
         screen
     }

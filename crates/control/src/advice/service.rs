@@ -111,7 +111,8 @@ impl Situation {
             _ if all.iter().all(|way| way.refusal().is_some()) => {
                 format!("Bring {lost} back, or correct what blocks the failover")
             }
-            [] => format!("Bring {lost} back (it may have newer data)"),
+            [] if self.is_replicated => format!("Bring {lost} back (it may have newer data)"),
+            [] => format!("Bring {lost} back (it may still be active)"),
             nodes => format!("Bring {lost} or {} back (they may have newer data)", nodes.join(" or ")),
         };
         ranked(all.into_iter().map(|way| way.recommended_if(is_down && rivals.is_empty())).collect(), task)

@@ -229,3 +229,11 @@ fn a_fault_of_the_load_balancer_has_its_remedy() {
     it.remedy_of_site = Some(hawiz_playbook::playbook::Remedy { procedure: "reconfigure".into(), inputs: Vec::new() });
     assert_eq!(it.advice().remove(0).command, it.command("reconfigure".into(), "a"));
 }
+
+#[test]
+fn a_silent_node_is_said_to_have_newer_data_only_if_it_has_data_of_its_own() {
+    for (text, reason) in [("?S in-part", "it may have newer data"), ("?- in-part", "it may still be active")] {
+        let first = situation(text).advice().remove(0).purpose;
+        assert!(first.contains(reason), "{first}");
+    }
+}
