@@ -116,10 +116,10 @@ my_most() {
     if [ "$(_my_list_relation "$my_mine" "$(_my_without_own "$my_theirs")")" = ahead ]; then
       echo "note: $my_other has transactions of its own (GTID $(_my_written_by "${my_theirs##*own-}" "${my_theirs%,own-*}")), which $1 does not get" >&2
     else
-      echo "$my_other has more than $1, and that would be lost: choose another node" >&2
+      echo "$my_other has writes that $1 lacks, and they would be lost: choose another node" >&2
       exit 1
     fi
-  done && echo "no node has more than $1"
+  done && echo "no node is ahead of $1"
 }
 
 # _my_ids_differ LINES [NODE]: fails if two of the lines `NODE SERVER_ID` have the same id; with NODE, only if it is one of the two. A standby

@@ -31,5 +31,5 @@ _node_recent_boot() {
   [ -d /run/systemd/system ] || return 0
   boot_began=$(systemctl show --value -p UserspaceTimestampMonotonic) || return 0
   awk -v "began=$boot_began" '{ age = $1 - began / 1000000 } began > 0 && age >= 0 && age < 60 {
-    printf "note: it booted %d s ago, so this state may not last. Check again before you act\n", age }' /proc/uptime >&2
+    printf "note: it booted %d s ago, so its services may still be starting. Check again before you act\n", age }' /proc/uptime >&2
 }

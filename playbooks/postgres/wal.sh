@@ -278,7 +278,7 @@ can_lead() {
     case $pg_mine in *:*) ;; *) echo "cannot tell how much WAL $1 has" >&2; exit 126 ;; esac
     case $pg_theirs in *:*) ;; *) continue ;; esac
     case $(_pg_relation "$pg_mine" "$pg_theirs") in within | left) continue ;; esac
-    echo "$pg_node has more than $1, and that would be lost: choose another node" >&2
+    echo "$pg_node has writes that $1 lacks, and they would be lost: choose another node" >&2
     exit 1
   done || return
   pg_no=$(sql "select concat_ws(chr(10),

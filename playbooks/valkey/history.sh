@@ -97,9 +97,9 @@ kv_most() {
       case $(_position_relation "$(_kv_as_intervals "$kv_my_place")" "$(_kv_as_intervals "$kv_place")")/${3-}/$kv_my_place/$kv_place in
         equal/* | ahead/*) case $kv_place in *:empty) ;; *) kv_has_relative=1 ;; esac ;;
         diverged/choice/*[0-9]/*) kv_doubt="$1 and $kv_other each have data that the other lacks, because one of them has been a primary" ;;
-        behind/* | diverged/*) echo "$kv_other has more than $1, and that would be lost: choose another node"; exit 1 ;;
+        behind/* | diverged/*) echo "$kv_other has writes that $1 lacks, and they would be lost: choose another node"; exit 1 ;;
         *:open/*) kv_doubt="cannot compare $1 with $kv_other: its append-only file has no replication offset" ;;
-        */unknown:* | *:open) kv_doubt="cannot tell whether $kv_other has more than $1: the files of a stopped server have no replication offset" ;;
+        */unknown:* | *:open) kv_doubt="cannot tell whether $kv_other has writes that $1 lacks: the files of a stopped server have no replication offset" ;;
         *)
           kv_older="the data of $kv_other has another history and cannot be compared. A start from an append-only file also begins a new history"
           # Offsets go on across promotions. So only a lower one may belong to a standby that has missed two failovers.
@@ -108,7 +108,7 @@ kv_most() {
     done
     [ -n "$kv_has_relative" ] || kv_doubt=${kv_doubt:-$kv_older}
     if [ -n "$kv_doubt" ]; then echo "$kv_doubt. If $1 has the right data, override this check"; exit 3; fi
-    echo "no node has more than $1"
+    echo "no node is ahead of $1"
   } >&2
 }
 

@@ -33,9 +33,9 @@ xcat_name_own_lines() {
     added=$added${lines:+"$config has: $lines. "}
   done
   if [ -n "$added" ]; then
-    echo "warning: xCAT writes these files anew on $node, without lines of your own; hawiz keeps copies. $added" >&2
+    echo "warning: xCAT regenerates these files on $node, which drops manual edits; hawiz keeps copies. $added" >&2
   elif [ -n "$unknown" ] && [ -z "${own_lines-}" ]; then
-    echo "note: xCAT writes$unknown anew on $node, without lines of your own; hawiz keeps copies" >&2
+    echo "note: xCAT regenerates$unknown on $node, which drops any manual edits; hawiz keeps copies" >&2
   fi
 }
 

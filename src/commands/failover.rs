@@ -13,6 +13,7 @@ use crate::runner::series::has_ended_well;
 use crate::runner::start::can_return;
 use crate::runner::{LIVENESS_TIMEOUT, fencing, readiness};
 use crate::ui::OutputFormat;
+use crate::ui::labels::describe_no_standby;
 use crate::ui::layout::without_numbers;
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Procedure;
@@ -21,7 +22,14 @@ use hawiz_core::records::neighbours::active_on;
 use hawiz_core::records::redundancy::MemberState;
 use std::time::Duration;
 
-pub(super) fn run(site: &LoadedSite, roles: &FailoverArgs, limit: Option<Duration>, args: &RunArgs) -> CommandResult {
+/// `advise` prints the next command, if the failover leaves a node to be brought back.
+pub(super) fn run(
+    site: &LoadedSite,
+    roles: &FailoverArgs,
+    limit: Option<Duration>,
+    args: &RunArgs,
+    advise: impl FnOnce(),
+) -> CommandResult {
     let common = &site.common;
     let mut run = Planning::for_run(site, args)?.plan(&Procedure::Failover, roles, &args.set)?;
     for SystemPlan { files, loaded, .. } in &mut run.systems {
@@ -61,15 +69,20 @@ pub(super) fn run(site: &LoadedSite, roles: &FailoverArgs, limit: Option<Duratio
             warn(&format!("note: still recorded as active on {from}: {}", left.join(", ")));
         }
     }
+    // A cluster does not take the source back by itself.
+    let mut leaves_work = run.systems.iter().any(|system| system.files.playbook.roles().is_some());
     for system in run.systems.iter().filter(|system| system.loaded.names_standbys) {
         // The run has its result, whatever comes of this.
-        let _ = show_standbys(common, system);
+        leaves_work |= show_standbys(common, system).is_ok_and(|are_complete| !are_complete);
+    }
+    if leaves_work && ended.exit == Exit::Ok {
+        advise();
     }
     Ok(ended.exit)
 }
 
-/// After a failover the operator wants to know whether there is still a standby.
-fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemPlan) -> Result<(), Fatal> {
+/// After a failover the operator wants to know whether there is still a standby. Returns whether each node that it names is one.
+fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemPlan) -> Result<bool, Fatal> {
     let mut plan = files.make_plan(Procedure::Status, None, None)?;
     plan.stages.clear();
     for proofs in [&mut plan.proof, &mut plan.standby] {
@@ -78,6 +91,7 @@ fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemP
     let mut fleet = readiness::read_only_fleet(common, loaded)?;
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
     fleet.limit_wait(&nodes, LIVENESS_TIMEOUT);
+    let mut are_complete = true;
     for member in readiness::inspect(&plan, &mut fleet, true).members {
         let role = match member.state {
             MemberState::Standby => "is a standby",
@@ -86,9 +100,11 @@ fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemP
             _ if loaded.plan.is_source(&member.node) => "is not known to be a standby",
             _ => continue,
         };
-        let evidence =
-            Some(without_numbers(&member.evidence)).filter(|text| !text.is_empty()).map(|text| format!(": {text}"));
+        are_complete &= member.state == MemberState::Standby;
+        let evidence = Some(without_numbers(describe_no_standby(&member.evidence)))
+            .filter(|text| !text.is_empty())
+            .map(|text| format!(": {text}"));
         print_wrapped(&format!("  {} {role}{}", loaded.plan.with_system(&member.node), evidence.unwrap_or_default()));
     }
-    Ok(())
+    Ok(are_complete)
 }

@@ -44,6 +44,7 @@ use hawiz_core::suggestion;
 use resume::ResumeRequest;
 use std::ffi::OsString;
 use std::io::Write;
+use std::time::Duration;
 
 /// Runs hawiz and returns its exit code.
 pub fn main() -> u8 {
@@ -139,16 +140,10 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
     // The process needs no memory back before it ends, and freeing a large playbook takes time.
     let site = |inputs: &InputArgs| LoadedSite::read(common, inputs).map(|site| Box::leak(Box::new(site)));
     let no_values = &InputArgs::default();
-    // After a refusal, and after a failover that leaves a node to be brought back, the operator needs the next command.
+    // After a refusal, the operator needs the next command.
     let advise = |site: &LoadedSite, args: &RunArgs, failover: Option<&FailoverArgs>, result: CommandResult| {
-        let leaves_work = || {
-            site.systems
-                .iter()
-                .filter_map(|system| system.playbook())
-                .any(|playbook| playbook.roles().is_some() || playbook.own_standby().is_some())
-        };
         result.inspect(|exit| {
-            if !args.dryrun && (*exit == Exit::NotReady || *exit == Exit::Ok && failover.is_some() && leaves_work()) {
+            if !args.dryrun && *exit == Exit::NotReady {
                 status::print_advice(site, *exit, failover);
             }
         })
@@ -156,6 +151,11 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
     let run = |procedure: Procedure, args: &RunArgs| {
         let site = site(&args.set)?;
         advise(site, args, None, procedure::run(site, &procedure, args))
+    };
+    let fail_over = |roles: &FailoverArgs, limit: Option<Duration>, args: &RunArgs| {
+        let site = &*site(&args.set)?;
+        let result = failover::run(site, roles, limit, args, || status::print_advice(site, Exit::Ok, Some(roles)));
+        advise(site, args, Some(roles), result)
     };
     let result = match command {
         Command::Wizard => wizard::run(common, status::overview),
@@ -168,8 +168,7 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
         Command::Activate(args) => run(Procedure::Activate, &args),
         Command::Deactivate(args) => run(Procedure::Deactivate, &args),
         Command::Failover { target, roles, rollback_after, go } => {
-            let (site, roles) = (site(&go.set)?, FailoverArgs { to: roles.to.or(target), ..roles });
-            advise(site, &go, Some(&roles), failover::run(site, &roles, rollback_after, &go))
+            fail_over(&FailoverArgs { to: roles.to.or(target), ..roles }, rollback_after, &go)
         }
         Command::Drill(args) => drill::run(site(&args.set)?, &args),
         Command::Setup { nodes, finish, go } => setup::run(site(&go.set)?, &nodes, finish, &go, |site, roles| {
@@ -182,7 +181,7 @@ fn dispatch(common: &GlobalArgs, command: Command) -> Result<u8, Fatal> {
             checks @ (Procedure::Status | Procedure::Inactive) => {
                 check::run(site(&go.set)?, &checks, &FailoverArgs::default(), &go.set, WaitArgs::default(), false)
             }
-            Procedure::Failover => failover::run(site(&go.set)?, &FailoverArgs::default(), None, &go),
+            Procedure::Failover => fail_over(&FailoverArgs::default(), None, &go),
             other => run(other, &go),
         },
         // It may be for several sites, and its exit code may tell their state.

@@ -114,7 +114,8 @@ pub fn unexplained(plan: &Plan, inspection: &Inspection) -> Vec<String> {
         let step = plan.steps().find(|step| step.instance == look.step)?;
         let is_false = look.purpose == LookPurpose::Check && look.answer == LookAnswer::No;
         let cause = if look.evidence.is_empty() { String::new() } else { format!(": {}", look.evidence) };
-        (is_false && !is_explained(step, look, inspection)).then(|| format!("{} ({}){cause}", look.title, look.node))
+        (is_false && !is_explained(step, look, inspection))
+            .then(|| format!("`{}` (run on {}){cause}", look.title, look.node))
     };
     inspection.looks.iter().filter_map(describe).collect()
 }

@@ -14,6 +14,7 @@ use crate::ui::layout::wrap_indented;
 use crate::ui::plan::status::{StepStatus, step_status};
 use crate::ui::short::Known;
 use anyhow::Context;
+use hawiz_control::certainty::Certainty;
 use hawiz_control::refusals::{node_refusals, of_neighbours, refusals};
 use hawiz_control::setup::{ListedChange, Preview};
 use hawiz_core::escape::escape_line;
@@ -62,21 +63,21 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
         }
         let status = step_status(step, Some(&seen), !preview.changes.is_empty());
         if step.is_change() && !matches!(status, StepStatus::Already | StepStatus::Skipped) {
-            let is_final = has_final_values || step.runtime_vars().into_iter().next().is_none();
+            let is_likely = !is_unwanted(&stage.id) && !is_unwanted(&step.instance);
+            // A change that is skipped now runs only after its values have changed.
+            let is_final = is_likely && (has_final_values || step.runtime_vars().into_iter().next().is_none());
             let title = title(&step.title, plan, is_final.then_some(&seen));
             let command = Known::new(plan, step, Some(&seen)).change(step).filter(|_| is_final);
-            let command = command.map(|text| format!(": {text}"));
-            let is_likely = !is_unwanted(&stage.id) && !is_unwanted(&step.instance);
             let before = seen.one(&step.instance, LookPurpose::Before).map(|look| &look.looked);
             let is_lacking = before.filter(|look| look.answer == LookAnswer::No);
             let has_check = matches!(&step.what, StepKind::Change(change) if change.done.is_some());
             let is_open = step.when.is_some() && seen.one(&step.instance, LookPurpose::When).is_none();
-            let is_certain = is_likely && (is_lacking.is_some() || !has_check && !is_open);
-            let text = match is_likely {
-                true => title + if is_certain { "" } else { ", if needed" } + &command.unwrap_or_default(),
-                false => title,
+            let certainty = match is_likely {
+                true if is_lacking.is_some() || !has_check && !is_open => Certainty::Certain,
+                true => Certainty::IfNeeded,
+                false => Certainty::IfApplicable,
             };
-            preview.changes.push(ListedChange { text, is_likely });
+            preview.changes.push(ListedChange { title, command, certainty });
             preview.is_needed |= is_likely && is_lacking.is_some_and(|look| look.node == node);
             preview.stops |= is_likely && stops_something(step);
         }
@@ -141,13 +142,15 @@ pub(crate) fn print_changes(common: &GlobalArgs, previews: &[Preview]) {
         Vec::from_iter(change.split(' ').map(|word| if word == preview.node { "the node" } else { word })).join(" ")
     };
     let is_common = |change: &String| {
-        previews.len() > 1 && previews.iter().all(|other| other.texts(true).any(|its| general(other, its) == *change))
+        previews.len() > 1
+            && previews.iter().all(|other| other.likely_changes().any(|its| general(other, &its) == *change))
     };
-    let of_first = previews.iter().take(1).flat_map(|first| first.texts(true).map(|change| general(first, change)));
+    let of_first =
+        previews.iter().take(1).flat_map(|first| first.likely_changes().map(|change| general(first, &change)));
     print_list(common, "For each node:", &Vec::from_iter(of_first.filter(is_common)));
     for preview in previews {
-        let own = preview.texts(true).filter(|change| !is_common(&general(preview, change)));
-        print_list(common, &format!("For {}:", preview.node), own);
+        let own = preview.likely_changes().filter(|change| !is_common(&general(preview, change)));
+        print_list(common, &format!("For {}:", preview.node), &Vec::from_iter(own));
     }
     print_warnings(common, previews);
 }
@@ -155,7 +158,10 @@ pub(crate) fn print_changes(common: &GlobalArgs, previews: &[Preview]) {
 /// The question covers these changes too, so they are listed, but apart from those that will be made.
 pub(crate) fn print_unlikely_changes<'p>(common: &GlobalArgs, previews: impl Iterator<Item = &'p Preview>) {
     let mut all: Vec<(&String, Vec<&str>)> = Vec::new();
-    for (node, text) in previews.flat_map(|preview| preview.texts(false).map(|text| (preview.node.as_str(), text))) {
+    let of_node = |preview: &'p Preview| {
+        preview.changes.iter().filter(|it| !it.is_likely()).map(|change| (preview.node.as_str(), &change.title))
+    };
+    for (node, text) in previews.flat_map(of_node) {
         match all.iter_mut().find(|(known, _)| *known == text) {
             Some((_, nodes)) if nodes.contains(&node) => {}
             Some((_, nodes)) => nodes.push(node),

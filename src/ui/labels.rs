@@ -40,6 +40,11 @@ pub(super) fn location(place: &Location, looks: Option<&Observations>) -> String
     }
 }
 
+/// Why a node is no standby. The playbooks' word for a stopped server would read as a host that is down.
+pub(crate) fn describe_no_standby(evidence: &str) -> &str {
+    if evidence == "down" { "reachable, but its server is stopped" } else { evidence }
+}
+
 /// A text for the operator, with the run-time values that are known.
 pub(crate) fn title(word: &Word, plan: &Plan, looks: Option<&Observations>) -> String {
     harmless(&known_text(word, |key| plan.value(&looks?.values, key))).into_owned()

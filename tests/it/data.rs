@@ -96,7 +96,7 @@ impl Store {
 #[test]
 fn a_target_that_cannot_get_all_data_is_refused_before_the_stop() {
     for (source, target, says) in [
-        ("10", "7", "a has more than b"),
+        ("10", "7", "a has writes that b lacks"),
         ("10", "7\nlink denied wrong password\nupstream a", "a refuses the login of b (\"wrong password\")"),
         ("10\noldest 9", "7", "a no longer has the log that b needs"),
         ("x:1-10", "y:1-10", "another cluster"),
@@ -115,7 +115,7 @@ fn a_target_that_cannot_get_all_data_is_refused_before_the_stop() {
 fn the_last_writes_of_the_source_are_not_given_up_in_advance() {
     let store = Store::new(PROBE, &["primary 10\naccept loss", "standby 10"]);
     store.at_stop("sed -i s/10/11/ a/rows");
-    store.run("failover --yes --override data=habit", 6, "a has more than b");
+    store.run("failover --yes --override data=habit", 6, "a has writes that b lacks");
     store.set("a", "primary 15");
     store.set("b", "standby 11");
     store.run("resume --yes", 6, "no longer");
@@ -213,7 +213,7 @@ fn the_standby_with_the_most_data_takes_over() {
     let store = Store::new(PROBE, &["off 10", "standby 7", "standby 9\nlast-write 120"]);
     store.both("failover --from a --to b --unplanned --attest a", 4, "hawiz failover --from a --to c --unplanned");
     store.0.write_file("w/link-down", "");
-    store.both("failover --from a --unplanned --attest a", 0, "The newest data on c is at most 2 min old");
+    store.both("failover --from a --unplanned --attest a", 0, "The data on c is at most 2 min out of date");
     assert_eq!(store.role("c"), "primary");
 }
 
@@ -230,7 +230,7 @@ fn the_control_host_remembers_a_failover_that_no_node_can_tell() {
     // The higher number of `a` belongs to writes that were given up.
     store.set("b", "down 20");
     store.both("activate --on a", 4, "has not rejoined");
-    store.both("activate --on b", 0, "a has more than b");
+    store.both("activate --on b", 0, "a has writes that b lacks");
     store.set("a", "primary 30");
     store.run("settle --yes", 0, "");
     assert_eq!(store.role("a"), "standby");
@@ -422,7 +422,7 @@ fn a_silent_standby_is_not_taken_for_the_node_that_was_deactivated() {
     store.run("deactivate --on a --yes", 0, "");
     store.set("b", "off 0");
     store.run("status", 7, "hawiz activate --on a --attest b");
-    store.both("failover --from b --to c --unplanned --attest b", 4, "a has more than c");
+    store.both("failover --from b --to c --unplanned --attest b", 4, "a has writes that c lacks");
 }
 
 #[test]
@@ -453,7 +453,7 @@ fn a_rollback_does_not_promote_a_node_that_has_restarted_from_older_files() {
             store.run(&format!("{command} --yes"), exit, "");
             store.run("rollback --dryrun", 0, "");
             store.set("a", "down 11");
-            store.run("rollback --dryrun", 4, "b has more than a");
+            store.run("rollback --dryrun", 4, "b has writes that a lacks");
             store.run(
                 "rollback --yes",
                 if exit == 0 { 4 } else { exit },
@@ -551,7 +551,7 @@ fn a_position_that_falls_with_the_stop_proves_nothing() {
 fn the_time_in_which_a_reopened_source_has_served_is_no_certain_outage() {
     let store = Store::new(PROBE, &["primary 10", "standby 10"]);
     store.at_stop("echo 11 >a/rows");
-    store.run("failover --yes", 6, "a has more than b");
+    store.run("failover --yes", 6, "a has writes that b lacks");
     store.set("a", "primary 11");
     store.set("b", "standby 11");
     store.run("resume --yes", 6, "no longer");

@@ -70,7 +70,7 @@ fn zero_when_done_and_verified() {
         said.contains("1 step not verified: Blind") && said.ends_with("a: active; b: changed: Count [Done]"),
         "{said}"
     );
-    assert!(!said.contains("every step is done and verified"), "{said}");
+    assert!(!said.contains("and verified"), "{said}");
     assert_eq!(ended.err, "");
     assert_eq!(cluster.trace("a"), ["count", "blind", "active"]);
 }

@@ -149,7 +149,9 @@ fn stdout_has_only_the_answers_file_of_an_unattended_run() {
     std::fs::remove_file(cluster.dir.join("off-1")).expect("a was fenced");
     cluster.site(DEVICE);
     cluster.write_file("w/a/active", "");
-    is_only_answers(cluster.hawiz(&["settle"]).exits_with(4).prints("pending clean-up: a was not deactivated"));
+    is_only_answers(
+        cluster.hawiz(&["settle"]).exits_with(4).prints("pending clean-up: hawiz did not stop the service on a"),
+    );
 }
 
 #[test]

@@ -60,6 +60,7 @@ fn a_terminal_asks_once_and_a_second_run_changes_nothing() {
         })
     });
     assert_eq!((ended.code, answered), (Some(0), 1), "{}", ended.out);
+    assert!(!ended.out.contains("--yes"), "the operator has given no such flag: {}", ended.out);
     assert_eq!(cluster.trace("b"), ["install"]);
     let runs = cluster.runs();
     cluster.hawiz(&FINISH).exits_with(0).prints("already set up").prints("ready");
@@ -92,6 +93,22 @@ fn a_change_whose_condition_is_false_is_listed_apart_from_those_that_will_be_mad
     let (made, skipped) = said.split_once("Skipped, unless another change makes them necessary:\n").expect(&said);
     assert!(skipped.starts_with("  b: Take the data\n"), "{said}");
     assert!(made.contains("\n  Take the data") && made.matches("Take the data").count() == 1, "{said}");
+}
+
+#[test]
+fn a_skipped_change_is_listed_without_the_value_that_makes_it_unnecessary() {
+    let setup = r#"
+[[setup]]
+stage = "Web"
+step = [
+  { name = "Find the unit", check.sh = 'echo none', capture = "web" },
+  { name = "Install", run.sh = ':', undo.none = "a test" },
+  { name = "Start the web server ({web})", when.sh = '[ "$web" != none ]', run.sh = ':', undo.none = "a test" },
+]
+"#;
+    let cluster = pair("");
+    cluster.playbook(&format!("{PLAYBOOK}{setup}"));
+    cluster.hawiz(&FINISH).exits_with(0).prints("necessary:\n  a, b: Start the web server\n");
 }
 
 #[test]

@@ -85,10 +85,10 @@ fn a_copy_knows_the_earlier_primaries_and_no_later_transaction() {
 #[test]
 fn the_node_that_has_more_is_named() {
     for (lines, wanted) in [
-        ("a 0-1-9\nb 0-1-10", (0, "no node has more than b")),
-        ("a 0-1-10\nb 0-1-9", (1, "a has more than b, and that would be lost: choose another node")),
-        ("a 0-1-9,7-3-1\nb 0-1-10", (1, "a has more than b, and that would be lost: choose another node")),
-        ("a unknown\nb nothing", (0, "no node has more than b")),
+        ("a 0-1-9\nb 0-1-10", (0, "no node is ahead of b")),
+        ("a 0-1-10\nb 0-1-9", (1, "a has writes that b lacks, and they would be lost: choose another node")),
+        ("a 0-1-9,7-3-1\nb 0-1-10", (1, "a has writes that b lacks, and they would be lost: choose another node")),
+        ("a unknown\nb nothing", (0, "no node is ahead of b")),
     ] {
         assert_eq!(run("my_most b \"$1\"", &[lines]), (wanted.0, wanted.1.to_string()), "{lines}");
     }
@@ -98,18 +98,26 @@ fn the_node_that_has_more_is_named() {
 fn the_own_writes_of_a_standby_do_not_hide_what_it_lacks() {
     let lines = "b 0-1-16\nc 0-1-11,0-3-19,own-3";
     for (node, lines, wanted) in [
-        ("c", lines, (1, "b has more than c, and that would be lost: choose another node")),
+        ("c", lines, (1, "b has writes that c lacks, and they would be lost: choose another node")),
         (
             "b",
             lines,
-            (0, "note: c has transactions of its own (GTID 0-3-19), which b does not get\nno node has more than b"),
+            (0, "note: c has transactions of its own (GTID 0-3-19), which b does not get\nno node is ahead of b"),
         ),
-        ("b", "b 0-1-16\nc 0-1-16,0-3-19,own-3", (1, "c has more than b, and that would be lost: choose another node")),
+        (
+            "b",
+            "b 0-1-16\nc 0-1-16,0-3-19,own-3",
+            (1, "c has writes that b lacks, and they would be lost: choose another node"),
+        ),
         // c has received what the next primary wrote, and applies slowly.
-        ("c", "b 0-1-16\nc 0-2-19,0-1-11", (0, "no node has more than c")),
-        ("b", "b 0-1-16\nc 0-2-19,0-1-11", (1, "c has more than b, and that would be lost: choose another node")),
-        ("b", "b 0-1-16,0-1-11\nc 0-1-16", (0, "no node has more than b")),
-        ("b", "b 0-1-20,0-2-5,own-1\nc 0-1-20", (0, "no node has more than b")),
+        ("c", "b 0-1-16\nc 0-2-19,0-1-11", (0, "no node is ahead of c")),
+        (
+            "b",
+            "b 0-1-16\nc 0-2-19,0-1-11",
+            (1, "c has writes that b lacks, and they would be lost: choose another node"),
+        ),
+        ("b", "b 0-1-16,0-1-11\nc 0-1-16", (0, "no node is ahead of b")),
+        ("b", "b 0-1-20,0-2-5,own-1\nc 0-1-20", (0, "no node is ahead of b")),
     ] {
         assert_eq!(run("my_most \"$1\" \"$2\"", &[node, lines]), (wanted.0, wanted.1.into()), "{lines}");
     }

@@ -86,6 +86,22 @@ fn status_tells_standbys_from_nodes_that_are_down() {
 }
 
 #[test]
+fn a_failover_that_leaves_no_standby_names_the_command_that_makes_one() {
+    let cluster =
+        cluster(&PLAYBOOK.replace(
+            r#"'cat "$w/$node/follows"'"#,
+            r#"'cat "$w/$node/follows" 2>/dev/null || { echo down; exit 1; }'"#,
+        ));
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
+    cluster.hawiz(&["run", "rejoin", "--on", "b", "--yes"]).exits_with(0);
+    let said = cluster.hawiz(&["failover", "--to", "b", "--yes", "--output", "term"]).exits_with(0).out;
+    let end = "  a is NOT A STANDBY: reachable, but its server is stopped\n  Next, when you are ready. Make a a standby:\n    hawiz run rejoin --on a\n";
+    assert!(said.ends_with(end), "{said}");
+    cluster.hawiz(&["run", "rejoin", "--on", "a", "--yes"]).exits_with(0);
+    cluster.hawiz(&["status"]).exits_with(0);
+}
+
+#[test]
 fn a_primary_that_has_only_its_address_is_no_service() {
     let address =
         "[[inactive.step]]\nname = \"has no address\"\ncheck.sh = 'test ! -e \"$w/$node/address\"'\n[[standby]]";

@@ -199,14 +199,16 @@ fn the_deactivation_of_an_attested_node_remains_pending_until_it_is_settled() {
     let status =
         cluster.hawiz(&["status"]).exits_with(4).prints("\n    To finish the clean-up, deactivate b:  hawiz settle\n");
     assert!(
-        status.out.contains("\n    pending: b was not deactivated: an operator attested that it was inactive"),
+        status.out.contains(
+            "\n    pending: hawiz did not stop the service on b, because an operator attested that it was inactive"
+        ),
         "{}",
         status.out
     );
     assert_eq!(state(&cluster, 4), "pending-clean-up a");
     cluster
         .hawiz(&["run", "fragile", "--on", "a", "--yes"])
-        .prints("pending clean-up of earlier runs: b was not deactivated");
+        .prints("pending clean-up of earlier runs: hawiz did not stop the service on b");
     cluster.hawiz(&["settle", "--yes", "--reason", "it was done by hand"]).exits_with(0).prints("it was done by hand");
     for node in ["a", "b"] {
         assert_eq!(register(&cluster, node)[1], "active a", "{node}");
@@ -367,7 +369,11 @@ fn pending_clean_up_of_a_removed_node_is_closed_with_a_reason() {
     );
     cluster.hawiz(&["settle", "--yes"]).exits_with(4).prints("hawiz settle --close b --reason TEXT");
     cluster.hawiz(&close[..3]).exits_with(2);
-    cluster.hawiz(&close).exits_with(0).prints("settled: b was not deactivated").prints("it was scrapped");
+    cluster
+        .hawiz(&close)
+        .exits_with(0)
+        .prints("settled: hawiz did not stop the service on b")
+        .prints("it was scrapped");
     let status = cluster.hawiz(&["status", "--output", "json"]).exits_with(0);
     let json: serde_json::Value = serde_json::from_str(&status.out).expect("it is JSON");
     let closed = &json["register"]["closed"][0];

@@ -274,10 +274,7 @@ impl Situation {
             _ if !silent.is_empty()
                 && advice.is_none_or(|it| it.command == Command::Nodes || it.rank != Rank::Recommended) =>
             {
-                format!(
-                    "bring {} back (power, network, SSH), or correct its entry in the site file",
-                    silent.join(" and ")
-                )
+                format!("bring {} back (power, network, SSH), or correct the site file", silent.join(" and "))
             }
             _ => "correct the cause that is shown above".into(),
         }

@@ -100,14 +100,15 @@ impl Situation {
 
     fn follows(&self, node: &str) -> String {
         let outage = if self.state().0.is_outage() { "Does not end the outage." } else { "No outage." };
-        format!("{outage} If {node} has writes that the active node lacks, clients will not see them again.")
+        format!("{outage} If {node} has writes that the active node lacks, they are not merged, and may be discarded.")
     }
 
     fn cost_of_activation(&self, node: &str, attest: &[String]) -> String {
         let starts = match self.holders() == [node] {
             true if self.serves() == Some(Reach::Yes) => format!("Runs only the steps that are missing on {node}."),
             true => format!("Starts the missing parts of the service on {node}."),
-            false => format!("Starts the service with the data on {node}."),
+            false if self.is_replicated => format!("Starts the service with the data on {node}."),
+            false => format!("Starts the service on {node}."),
         };
         let takes_over = self.holders() != [node] && self.last_active().is_some_and(|last| last != node);
         let loss = match attest {
@@ -132,7 +133,7 @@ impl Situation {
     fn cost_of_failover(&self, from: &str, is_unplanned: bool) -> String {
         match (is_unplanned, self.active_node()) {
             (true, _) if !self.is_exclusive() => {
-                format!("Continues without {from}. If it had a role or clients, another node takes them over.")
+                format!("Treats {from} as lost, and runs the service on the other nodes.")
             }
             _ if !self.is_exclusive() => format!("Takes the service off {from}. The plan shows the steps."),
             (true, _) if self.is_replicated && self.silent().len() > 1 => {

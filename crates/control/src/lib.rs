@@ -19,10 +19,12 @@
 //! | [`resume`], [`takeover`] | which recorded runs can be continued or undone; which replicas another control host accepts |
 //! | [`remainder`] | the rest of a run, or its undo, as a plan |
 //! | [`setup`], [`removal`] | the runs of `setup all` and of `uninstall` |
+//! | [`certainty`] | whether a run will make a listed change |
 //! | [`lag`] | how far a standby is behind |
 
 pub mod advice;
 pub mod application;
+pub mod certainty;
 pub mod choices;
 pub mod clean_up;
 pub mod cluster;

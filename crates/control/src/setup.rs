@@ -3,6 +3,7 @@
 //! Invariant: once hawiz has activated a node, only the operator ends a split brain.
 
 use crate::Situation;
+use crate::certainty::Certainty;
 use crate::situation::Role;
 use hawiz_core::data::{self, Relation};
 use hawiz_core::plan::Procedure;
@@ -16,9 +17,21 @@ pub const SYNC_FILES: &str = "sync-files";
 /// A change that a run may make.
 #[derive(PartialEq)]
 pub struct ListedChange {
-    pub text: String,
-    /// Otherwise its condition is false now, but an earlier change may still make it true.
-    pub is_likely: bool,
+    pub title: String,
+    pub command: Option<String>,
+    /// `IfApplicable`: its condition is false now, but an earlier change may still make it true.
+    pub certainty: Certainty,
+}
+
+impl ListedChange {
+    pub fn is_likely(&self) -> bool {
+        self.certainty != Certainty::IfApplicable
+    }
+
+    pub fn describe(&self) -> String {
+        let command = self.command.as_ref().map(|command| format!(": {command}"));
+        format!("{}{}{}", self.title, self.certainty.mark(), command.unwrap_or_default())
+    }
 }
 
 /// What the run of a procedure on one node would do.
@@ -42,9 +55,8 @@ pub struct Preview {
 pub type Previewer<'a> = &'a dyn Fn(Procedure, &[String]) -> Result<Vec<Preview>, Fatal>;
 
 impl Preview {
-    /// The texts of the likely changes, or of the others.
-    pub fn texts(&self, are_likely: bool) -> impl Iterator<Item = &String> {
-        self.changes.iter().filter(move |change| change.is_likely == are_likely).map(|change| &change.text)
+    pub fn likely_changes(&self) -> impl Iterator<Item = String> {
+        self.changes.iter().filter(|change| change.is_likely()).map(ListedChange::describe)
     }
 }
 
@@ -309,7 +321,7 @@ mod tests {
     fn only_a_later_node_may_wait_for_the_set_up_of_another() {
         let late = |node: &String| {
             let obstacles = owned(vec!["address", "package"]);
-            let changes = vec![ListedChange { text: "stop".into(), is_likely: true }];
+            let changes = vec![ListedChange { title: "stop".into(), command: None, certainty: Certainty::Certain }];
             Preview {
                 node: node.clone(),
                 obstacles,

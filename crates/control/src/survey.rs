@@ -159,7 +159,7 @@ impl Survey<'_> {
             record.last_active().filter(|node| situation.record.as_ref().and_then(|it| it.last_active()) != Some(node))
         {
             situation.remarks.push(format!(
-                "{node} has taken over, according to hawiz's records on this machine (run {})",
+                "{node} was activated last, according to hawiz's records on this machine (run {})",
                 record.run
             ));
             situation.record = Some(record);

@@ -125,11 +125,16 @@ fn show(system: &System, proposal: &mut Proposal, active: &str, args: &RunArgs) 
         if proposal.procedure == Procedure::Adopt {
             let mut preview = previewer(system, args)(Procedure::Activate, &[active.into()])?.remove(0);
             preview.changes.retain(|change| proposal.previews.iter().all(|it| !it.changes.contains(change)));
-            later.extend(preview.texts(true).map(|change| format!("- {change}")));
+            later.extend(preview.likely_changes().map(|change| format!("- {change}")));
             activation = Some(preview);
         }
     }
-    later.extend(roles.make_standby.iter().map(|node| format!("Make {node} a standby of {active}")));
+    later.extend(
+        roles
+            .make_standby
+            .iter()
+            .map(|node| format!("Make {node} a standby of {active}, which may replace the data on {node}")),
+    );
     print_list(&system.common, "Then:", &later);
     print_unlikely_changes(&system.common, proposal.previews.iter().chain(&activation));
     let is_needed = !later.is_empty() || proposal.previews.iter().any(|preview| !preview.changes.is_empty());
@@ -196,9 +201,9 @@ fn repair(system: &System, nodes: &[String], active: Option<&str>, args: &RunArg
     let keeper = || if is_interactive() { choose(system, nodes) } else { Ok(None) };
     let repairs = setup::repairs(nodes, active, &previewer(system, args), keeper)?;
     let command = |node: &str| SuggestedCommand::run(Procedure::SetupServer, node, system.heading());
-    let text = |change: &ListedChange| format!("{}{}", change.text, if change.is_likely { "" } else { ", if needed" });
-    let offer =
-        |it: &Preview| format!("{}: {}", command(&it.node), Vec::from_iter(it.changes.iter().map(text)).join("; "));
+    let offer = |it: &Preview| {
+        format!("{}: {}", command(&it.node), Vec::from_iter(it.changes.iter().map(ListedChange::describe)).join("; "))
+    };
     print_list(&system.common, "hawiz can make these repairs:", &Vec::from_iter(repairs.iter().map(offer)));
     if !is_interactive() {
         return Ok(false);

@@ -3,6 +3,7 @@
 use super::SystemStatus;
 use crate::load::relative_to_cwd;
 use crate::runner::check_results::{Detail, check_table, comparisons, failed_checks, unexplained};
+use crate::ui::labels::describe_no_standby;
 use crate::ui::layout::{count, without_numbers, wrap_indented};
 use crate::ui::report::command_lines;
 use crate::ui::table::{Overflow, table};
@@ -152,7 +153,7 @@ impl SystemStatus {
         let mut screen = Screen::new(shown_state(situation), &sentences.translate(&situation.headline(&moment)), style);
         screen.sentences = sentences;
         let (width, identity) = (screen.width, self.loaded.plan.identity.as_ref());
-        let name = identity.and_then(|identity| identity.name.as_ref()).map(|name| format!("name: {name}"));
+        let name = identity.and_then(|identity| identity.name.as_ref()).map(|name| format!("service name: {name}"));
         let site_file =
             site_file.map(|path| format!("configured in the site file {}", relative_to_cwd(path).display()));
         let origin = Vec::from_iter(name.into_iter().chain(site_file)).join(", ");
@@ -240,11 +241,7 @@ impl SystemStatus {
             Role::PartlyActive { .. } => ("partly active", evidence),
             Role::Stray { .. } => ("not inactive", evidence),
             Role::Standby => ("standby", without_numbers(&evidence)),
-            // The playbooks' word for a stopped server would read as a host that is down.
-            Role::NoStandby { .. } if evidence == "down" => {
-                ("not a standby", "reachable, but its server is stopped".into())
-            }
-            Role::NoStandby { .. } => ("not a standby", evidence),
+            Role::NoStandby { .. } => ("not a standby", describe_no_standby(&evidence).into()),
             Role::Inactive => ("inactive", evidence),
             Role::Unknown => ("unknown", evidence),
         }

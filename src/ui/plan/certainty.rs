@@ -1,38 +1,20 @@
-//! Whether a run will make a change that a plan or a question lists.
+//! Finds the [`Certainty`] of the changes of a plan.
 //!
 //! Invariant: the totals say "at most" if any change that they count has a mark.
 
 use super::status::{StepStatus, stage_done, stage_skipped, step_status};
 use crate::ui::Observations;
+use hawiz_control::certainty::Certainty;
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Stage, Step, StepKind};
 use std::collections::HashMap;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Certainty {
-    Certain,
-    IfNeeded,
-    /// The condition of a stage may also leave out a change that is needed, such as one on a server that is down.
-    IfApplicable,
-}
-
-impl Certainty {
-    /// `may_be_done`: it is in effect now, or an earlier step makes the same change.
-    pub(crate) fn of(stage: &Stage, step: &Step, looks: Option<&Observations>, may_be_done: bool) -> Certainty {
-        let condition = looks.and_then(|looks| looks.one(&stage.id, LookPurpose::When));
-        if stage.when.is_some() && !condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes) {
-            return Certainty::IfApplicable;
-        }
-        if may_be_done || is_conditional(step, looks) { Certainty::IfNeeded } else { Certainty::Certain }
+/// `may_be_done`: it is in effect now, or an earlier step makes the same change.
+pub(crate) fn certainty_of(stage: &Stage, step: &Step, looks: Option<&Observations>, may_be_done: bool) -> Certainty {
+    let condition = looks.and_then(|looks| looks.one(&stage.id, LookPurpose::When));
+    if stage.when.is_some() && !condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes) {
+        return Certainty::IfApplicable;
     }
-
-    /// Follows the title of the step.
-    pub(crate) fn mark(self) -> &'static str {
-        match self {
-            Certainty::Certain => "",
-            Certainty::IfNeeded => ", if needed",
-            Certainty::IfApplicable => ", if applicable",
-        }
-    }
+    if may_be_done || is_conditional(step, looks) { Certainty::IfNeeded } else { Certainty::Certain }
 }
 
 /// Whether only the run can tell if the change is needed: it has a condition, or its `done` needs a value of the run, or is true now
@@ -62,7 +44,7 @@ pub(crate) fn uncertain_changes<'p>(plan: &'p Plan, looks: Option<&Observations>
     for stage in plan.stages.iter().filter(|stage| !stage_skipped(stage, looks) && !stage_done(stage, looks)) {
         for step in stage.steps.iter().filter(is_open) {
             let is_repeated = earlier.iter().rev().take(NEAR).any(|other| is_same_change(other, step));
-            match Certainty::of(stage, step, looks, is_repeated) {
+            match certainty_of(stage, step, looks, is_repeated) {
                 Certainty::Certain => {}
                 certainty => _ = uncertain.insert(step.instance.as_str(), certainty),
             }

@@ -3,7 +3,7 @@
 //! Invariant: with `-v` each command is shown with a label, and is wrapped only where that does not change it. Otherwise
 //! [`super::overview`] draws the steps.
 
-use super::certainty::{Certainty, uncertain_changes};
+use super::certainty::uncertain_changes;
 use super::status::{PlanSummary, StepStatus, dry_run_status, proof_state, stage_done, stage_skipped, summarize};
 use crate::ui::labels::{
     location, node_name, places, quorum_label, source, stage_note, stdin, step_notes, terminal_note, title,
@@ -12,6 +12,7 @@ use crate::ui::labels::{
 use crate::ui::layout::{duration, with_right_note, wrap, wrap_indented};
 use crate::ui::shell_wrap::wrap_command;
 use crate::ui::{Emphasis, Observations, Style, Symbols, plain};
+use hawiz_control::certainty::Certainty;
 use hawiz_core::catalog;
 use hawiz_core::escape::{display_width, escape_block, escape_line as harmless, exact};
 use hawiz_core::plan::{Gate, Look, LookAnswer, LookPurpose, Plan, PreflightSet, Stage, Step, StepKind, Undo};

@@ -6,12 +6,13 @@ use super::QuestionRenderer;
 use crate::ui::bookkeeping::{self, is_folded};
 use crate::ui::labels::{location, title};
 use crate::ui::layout::{count, time_span, wrap_indented};
-use crate::ui::plan::certainty::{Certainty, is_same_change};
+use crate::ui::plan::certainty::{certainty_of, is_same_change};
 use crate::ui::plan::status::{stage_done, stage_skipped, with_early_values};
 use crate::ui::plan::{StepStatus, remaining_text, step_status};
 use crate::ui::questions::gate::GateText;
 use crate::ui::short::{Known, beside_or_below};
 use crate::ui::{Observations, Style};
+use hawiz_control::certainty::Certainty;
 use hawiz_core::escape::{display_width, escape_line as harmless};
 use hawiz_core::plan::{Gate, Plan, Stage, Step, Undo};
 use hawiz_core::records::event::PeerStatus;
@@ -140,7 +141,7 @@ pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) 
             StepStatus::Already if !may_change => {}
             status => {
                 let is_done = !is_open || status == StepStatus::Already;
-                changes.push((step, Certainty::of(stage, step, Some(looks), is_done)));
+                changes.push((step, certainty_of(stage, step, Some(looks), is_done)));
             }
         }
     }
@@ -168,9 +169,8 @@ fn way_back(plan: &Plan, rows: &[Row], folded: &[Row]) -> Vec<String> {
     for (step, number) in numbered() {
         match step.undo() {
             Some(Undo::NoReturn(why)) => lines.push(format!("POINT OF NO RETURN at step {number}: {why}")),
-            _ if promotion == Some(number) => {
-                lines.push(format!("After step {number} a rollback would lose new writes. To return, fail over again."))
-            }
+            _ if promotion == Some(number) => lines
+                .push(format!("After step {number} a rollback would lose new writes. To move back, fail over again.")),
             Some(Undo::Manual(_)) => lines.push(format!("Step {number} can only be undone by hand.")),
             _ => {}
         }
@@ -179,11 +179,12 @@ fn way_back(plan: &Plan, rows: &[Row], folded: &[Row]) -> Vec<String> {
         return lines;
     }
     let stays = |step: &Step| matches!(step.undo(), Some(Undo::None(_)));
-    let numbers = Vec::from_iter(numbered().filter(|(step, _)| stays(step)).map(|(_, number)| number.to_string()));
+    let (numbers, undone): (Vec<usize>, Vec<usize>) = (1..=rows.len()).partition(|number| stays(rows[number - 1].step));
     let others = folded.iter().filter(|row| stays(row.step)).count();
-    let steps =
-        |numbers: &[String]| format!("{} {}", if numbers.len() > 1 { "steps" } else { "step" }, numbers.join(", "));
-    let undone = Vec::from_iter(numbered().filter(|(step, _)| !stays(step)).map(|(_, number)| number.to_string()));
+    let steps = |numbers: &[usize]| {
+        let list = Vec::from_iter(numbers.iter().map(usize::to_string)).join(", ");
+        format!("{} {list}", if numbers.len() > 1 { "steps" } else { "step" })
+    };
     let mut staying: Vec<String> = Vec::new();
     staying.extend((!numbers.is_empty()).then(|| steps(&numbers)));
     staying.extend((others > 0).then(|| count(others, "unlisted change", "unlisted changes")));

@@ -138,7 +138,9 @@ fn an_activation_does_without_a_dead_node_that_is_attested() {
     cluster.hawiz(&[&over[..], &["--dryrun"]].concat()).exits_with(0);
     let ended = cluster.hawiz(&over).exits_with(0);
     assert!(
-        ended.out.contains("pending clean-up: a was not deactivated: an operator attested that it was inactive"),
+        ended.out.contains(
+            "pending clean-up: hawiz did not stop the service on a, because an operator attested that it was inactive"
+        ),
         "{}",
         ended.out
     );

@@ -153,7 +153,7 @@ impl<'l> Cluster<'l> {
         let start = Instant::now();
         self.say(&["failover", "--from", from, "--to", to, "--attest", away, "--yes"])
             .exits_with(0)
-            .prints(&format!("pending clean-up: {away} was not deactivated"));
+            .prints(&format!("pending clean-up: hawiz did not stop the service on {away}"));
         self.writer.next(PATIENCE);
         let gap = self.writer.gap(start);
         self.lab.power(away, "on");
@@ -176,7 +176,7 @@ impl<'l> Cluster<'l> {
         if let [_, other] = standbys
             && said.code == Some(4)
         {
-            said.prints(&format!("{other} has more than {to}"));
+            said.prints(&format!("{other} has writes that {to} lacks"));
             (to, said) = (other, over(other));
         }
         said.exits_with(0).prints("has not received is lost");

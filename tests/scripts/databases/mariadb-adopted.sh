@@ -183,7 +183,7 @@ case_a_dead_server_on_a_host_that_is_up_is_replaced() {
   once begin_on_b
   kill -9 "$(cat "$dir/b/pid")"
   while sql b "do 0"; do sleep 0.1; done
-  refused 0 "a has not received is lost. The newest data on a is at most" failover --to a --yes
+  refused 0 "a has not received is lost. The data on a is at most" failover --to a --yes
   grep -qF "do not run on a" "$dir/refused"
   ip neigh flush dev br0
   put 1000001

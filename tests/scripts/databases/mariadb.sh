@@ -51,7 +51,7 @@ case_the_primary_goes_on_if_the_next_one_stops_receiving() {
 
 case_a_transaction_of_a_standby_refuses_the_failover_before_the_stop() {
   sql c "set gtid_domain_id = 7; create database stray"
-  with_fault false refused 4 "c has more than b" failover --from a --to b --yes
+  with_fault false refused 4 "c has writes that b lacks" failover --from a --to b --yes
   put 999997
   sql c "stop slave"
   renew c
@@ -69,7 +69,7 @@ case_no_standby_is_activated_beside_a_crashed_primary_that_has_more() {
   for node in b c; do sql "$node" "stop slave io_thread"; done
   put 999996
   lose a
-  refused 4 "a has more than b" activate --on b --yes
+  refused 4 "a has writes that b lacks" activate --on b --yes
   hz activate --on a --yes
   for node in b c; do sql "$node" "start slave io_thread"; await has "$node" 999996; done
 }
@@ -133,7 +133,7 @@ case_the_relay_log_of_a_stopped_standby_counts_and_is_applied() {
   lose c
   lose a
   cut_off a
-  refused 4 "c has more" activate --on b --attest a --yes
+  refused 4 "c has writes that" activate --on b --attest a --yes
   hz activate --on c --attest a --yes
   primary=c
   has c 999984

@@ -221,7 +221,7 @@ case_a_standby_that_is_down_is_not_promoted_over_a_primary_with_more() {
   at b "insert into t values (2)"
   stop b
   in_net b ip addr del "$vip/24" dev eth0
-  refused 4 "b has more than a" activate --on a --yes
+  refused 4 "b has writes that a lacks" activate --on a --yes
   start b
   in_net b ip addr add "$vip/24" dev eth0
   start a

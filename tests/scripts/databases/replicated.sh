@@ -13,16 +13,16 @@
 
 answers() { # CASE ARGUMENT...: hawiz must end as this table says
   row=$(grep "^$1 *| $(basename "$0" .sh) " <<'END'
-behind     | postgres | 4 | b has more than c
-behind     | mariadb  | 4 | b has more than c
-behind     | valkey   | 4 | b has more than c
+behind     | postgres | 4 | b has writes that c lacks
+behind     | mariadb  | 4 | b has writes that c lacks
+behind     | valkey   | 4 | b has writes that c lacks
 diverged   | postgres | 4 | rejoin/rewind-target
 diverged   | mariadb  | 4 | c has transactions that the primary
 diverged   | valkey   | 4 | rejoin/replace-the-data-of-target
 foreign    | postgres | 4 | another cluster than c
-foreign    | mariadb  | 4 | b has more than c
+foreign    | mariadb  | 4 | b has writes that c lacks
 foreign    | valkey   | 4 | another history
-reopened   | postgres | 6 | a has more than b
+reopened   | postgres | 6 | a has writes that b lacks
 reopened   | mariadb  | 6 | Clients can write on a again
 reopened   | valkey   | 6 | have not received all writes
 unreadable | postgres | 4 | pg_hba.conf rejects connection

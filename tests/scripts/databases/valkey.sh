@@ -78,7 +78,7 @@ case_a_rollback_does_not_promote_an_older_snapshot() {
   serve a
   await tell a PING
   if has a 500070; then fail "a has saved the last write"; fi
-  refused 4 "b has more than a" rollback --yes
+  refused 4 "b has writes that a lacks" rollback --yes
   hz activate --on b --yes
   primary=b
   all_have 500071

@@ -133,7 +133,7 @@ def a_primary_that_has_lost_writes_does_not_serve_although_its_files_tell_no_pos
         with it.observer.watching():
             it.hawiz("activate", "--on", primary, code=4, says="hawiz run read-position")
             it.hawiz("run", "read-position", "--on", primary)
-            it.hawiz("activate", "--on", primary, code=4, says=f"{standby} has more than {primary}")
+            it.hawiz("activate", "--on", primary, code=4, says=f"{standby} has writes that {primary} lacks")
             it.hosts.inside(primary, "systemctl start named")
             until(lambda: "has newer data" in it.hosts.on(primary, "journalctl -u 'hawiz-compare*'"), "it is compared")
             until(lambda: "blackhole" not in it.hosts.on(primary, "ip rule"), "it is stopped")

@@ -75,13 +75,13 @@ def test_no_standby_is_promoted_without_the_writes_of_a_source_that_was_opened_a
     (pair.station / "once").touch()
     pair.put(a=("primary", 9))
     code, said = pair.attempt("resume", "--yes")
-    assert code != 0 and "a has more than b" in said and pair.roles()[1] == "standby", said
+    assert code != 0 and "a has writes that b lacks" in said and pair.roles()[1] == "standby", said
 
 
 def test_activate_refuses_a_standby_that_is_behind(pair):
     pair.hawiz("deactivate", "--on", "a", "--yes")
     pair.put(a=("down", 6))
-    pair.hawiz("activate", "--on", "b", "--yes", code=4, says="a has more than b")
+    pair.hawiz("activate", "--on", "b", "--yes", code=4, says="a has writes that b lacks")
 
 
 def test_a_former_primary_is_compared_with_the_moment_of_the_promotion(pair):

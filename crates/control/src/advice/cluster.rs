@@ -43,13 +43,14 @@ impl Situation {
             [] if may_be_new => ranked(all, "Correct the cause, or set up the site if it is new"),
             [] => ranked(all, CORRECT),
             _ if state == SystemState::Ok => Vec::new(),
-            nodes if nodes.len() == self.cluster.len() && !self.setup_order.is_empty() => {
-                ranked(all, format!("Bring {} back, or create them if the site is new", nodes.join(" and ")))
-            }
+            nodes if nodes.len() == self.cluster.len() && !self.setup_order.is_empty() => ranked(
+                all,
+                format!("Bring {} back (in a new installation, create these machines first)", nodes.join(" and ")),
+            ),
             nodes => ranked(
                 all,
                 format!(
-                    "Bring {} back, or remove a retired node from the cluster and the site file",
+                    "Bring {} back (a node that will never return must be removed from the cluster and the site file)",
                     nodes.join(" and ")
                 ),
             ),

@@ -140,7 +140,7 @@ pub(super) fn installed(args: &CheckedParams, done: &str, wanted: &str) -> Recip
         args.fill_look(done),
         args.fill_change(
             &format!("_files=$({wanted})\nprintf '%s\\n' \"$_files\" | guard_lay @name@\nsystemctl daemon-reload"),
-            "(install the boot guard @name@); systemctl daemon-reload",
+            "(write /etc/hawiz/guard/@name@ and its systemd units); systemctl daemon-reload",
         ),
         RecipeUndo::Run(args.fill_change(
             "printf %s \"$before\" | guard_lay @name@\nsystemctl daemon-reload",

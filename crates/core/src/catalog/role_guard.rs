@@ -153,7 +153,7 @@ pub(super) fn install(p: &RoleGuard, fill: &dyn ParamResolver) -> Result<Recipe,
         args.fill_look(&format!("_role_guard_can_be || exit\n{wanted}\n_role_guard_is @name@ \"$_files\"")),
         args.fill_change(
             &format!("{wanted}\n_role_guard_lay @name@ \"$_files\""),
-            "(install the boot guard @name@ and its SSH keys); systemctl daemon-reload",
+            "(write /etc/hawiz/guard/@name@, its systemd units and its SSH keys); systemctl daemon-reload",
         ),
         RecipeUndo::Run(args.fill_change(
             "_role_guard_lay @name@ \"$before\"",

@@ -150,7 +150,7 @@ impl NodeData {
 
     pub fn describe_age(&self) -> String {
         match self.last_write.map(Duration::from_secs) {
-            Some(age) => format!("The newest data on {} is at most {} old", self.node, time_span(age)),
+            Some(age) => format!("The data on {} is at most {} out of date", self.node, time_span(age)),
             None => format!("The age of the data on {} is unknown", self.node),
         }
     }

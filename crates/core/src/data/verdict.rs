@@ -371,6 +371,6 @@ pub(super) fn describe(keeper: &NodeData, other: &NodeData, relation: Relation) 
         Relation::Foreign => format!("{one} has the data of another cluster than {two} ({positions})"),
         Relation::Unknown => format!("cannot tell whether {one} has writes that {two} lacks ({positions})"),
         Relation::Diverged => format!("{one} and {two} have diverged: {one} has data that {two} lacks ({positions})"),
-        _ => format!("{one} has more than {two} ({positions})"),
+        _ => format!("{one} has writes that {two} lacks ({positions})"),
     }
 }

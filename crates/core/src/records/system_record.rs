@@ -47,7 +47,9 @@ impl PendingCleanUp {
     /// Describes the pending clean-up in one line.
     pub fn describe(&self) -> String {
         match &self.owes {
-            CleanUpKind::Deactivation => format!("{} was not deactivated: {} (run {})", self.node, self.why, self.run),
+            CleanUpKind::Deactivation => {
+                format!("hawiz did not stop the service on {}, because {} (run {})", self.node, self.why, self.run)
+            }
             CleanUpKind::Step(_) => format!("on {}: {} (run {})", self.node, self.why, self.run),
         }
     }
@@ -453,7 +455,7 @@ mod tests {
             ],
             closed: vec![Closed {
                 node: "mn0".into(),
-                what: "mn0 was not deactivated: it was fenced (run r0)".into(),
+                what: "hawiz did not stop the service on mn0, because it was fenced (run r0)".into(),
                 by: "root@station".into(),
                 at: "2026-11-21T03:04:05Z".into(),
                 reason: "it was scrapped".into(),

@@ -95,7 +95,6 @@ pub(crate) fn finish_run(cx: &mut Context, halt: Option<Halt>) -> RunResult {
     let nodes = node_summaries(
         cx,
         earlier_verdict.filter(|_| already_finished).unwrap_or(verdict),
-        unverified.is_empty() && doubt.is_none(),
         &service,
         is_foreign && changed,
     );
@@ -141,23 +140,16 @@ fn source_not_restored(cx: &Context, service: &ServiceState) -> Option<Halt> {
 }
 
 /// Describes the state of each node. `is_foreign`: another run or control host has worked on the nodes since.
-fn node_summaries(
-    cx: &Context,
-    verdict: Verdict,
-    verified: bool,
-    service: &ServiceState,
-    is_foreign: bool,
-) -> Vec<(String, String)> {
+fn node_summaries(cx: &Context, verdict: Verdict, service: &ServiceState, is_foreign: bool) -> Vec<(String, String)> {
     let plan = cx.run.plan;
-    let active = || if verified { "active; every step is done and verified" } else { "active" }.to_string();
     let mut out = Vec::new();
     for n in &plan.nodes {
         let steps: Vec<_> = cx.run.state.steps.values().filter(|s| s.node == n.name).collect();
         let is_target = plan.target.as_deref() == Some(n.name.as_str());
         let words = match (&plan.procedure, verdict, is_target) {
-            (Procedure::Activate, Verdict::Completed, true) => active(),
+            (Procedure::Activate, Verdict::Completed, true) => "active".to_string(),
             (Procedure::Activate, Verdict::Degraded, true) => format!("active, but {DEGRADED}"),
-            (Procedure::Failover, Verdict::Completed, true) if plan.exclusive => active(),
+            (Procedure::Failover, Verdict::Completed, true) if plan.exclusive => "active".to_string(),
             (Procedure::Failover, Verdict::Degraded, true) if plan.exclusive => {
                 format!("active, but {DEGRADED}")
             }
