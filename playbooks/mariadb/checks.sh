@@ -273,7 +273,7 @@ _my_lag_is_acceptable() {
     exit 1
   fi
   my_lead=$from_address
-  if ! my_follows; then echo "it does not replicate from ${vip:-$from}: hawiz run rejoin --on $to" >&2; exit 1; fi
+  if ! my_follows; then echo "it does not replicate from ${vip:-$from}. If it can reach that server, reconnect it: hawiz run rejoin --on $to" >&2; exit 1; fi
   _my_is_prompt
   _my_is_unlocked
   [ "$link_late" != NULL ] && [ "$link_late" -le "$max_lag" ] && exit

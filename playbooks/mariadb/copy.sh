@@ -49,7 +49,7 @@ _my_can_copy() {
   my_x=$(($(_my_free "$my_data") + $(du -sk "$my_data/" | cut -f 1)))
   [ "$my_x" -gt "$my_need" ] || { echo "the copy needs $((my_need / 1024)) MiB, and $my_data on $node has room for $((my_x / 1024))" >&2; return 1; }
   if _my_has_room "$my_need"; then
-    echo "note: the current data of $node is kept in $(_my_aside)-TIME.sql.gz" >&2
+    echo "note: the current data of $node will be dumped to $(_my_aside)-TIME.sql.gz" >&2
   else
     echo "note: $node has too little disk space to keep its current data" >&2
   fi

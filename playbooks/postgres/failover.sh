@@ -52,7 +52,7 @@ _pg_lag_is_acceptable() {
     *) echo "$from is not the primary, and not down" >&2; exit 1 ;;
   esac
   lag=$(sql "select pg_wal_lsn_diff('$written', pg_last_wal_replay_lsn())::bigint from pg_stat_wal_receiver where status = 'streaming'")
-  if [ -z "$lag" ]; then echo "it does not stream: hawiz run rejoin --on $to" >&2; exit 1; fi
+  if [ -z "$lag" ]; then echo "it does not stream. If it can reach the primary, reconnect it: hawiz run rejoin --on $to" >&2; exit 1; fi
   sender=$(_pg_node_at "$(_pg_sender)")
   if [ "${sender:-$from}" != "$from" ]; then echo "it streams from $sender, not from $from: hawiz run rejoin --on $to" >&2; exit 1; fi
   if [ "$lag" -le 0 ]; then lag=0; else _pg_replays_freely; fi

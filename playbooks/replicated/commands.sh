@@ -14,7 +14,7 @@ _rp_unit() { printf '%s\n' "$unit"; }
 # _rp_execute INPUT COMMAND [ADDRESS]
 _rp_execute() {
   env "node=$node" "port=$port" "vip=$vip" "HOME=${HOME:-/root}" sh -euc "$2" "$1" ${3:+"$3"} </dev/null ||
-    { echo "your command \`$1\` has failed with exit code $?" >&2; return 1; }
+    { echo "the command \`$1\` of the site file has failed with exit code $?" >&2; return 1; }
 }
 
 # _rp_change INPUT COMMAND [ADDRESS]: the same for a command that may start the unit, also more than once.

@@ -294,7 +294,7 @@ _kv_lag() {
 # _kv_lag_is_acceptable: whether this standby replicates, and lags no more than `max_lag` MiB behind the source.
 _kv_lag_is_acceptable() {
   _kv_is_standby
-  [ "$kv_link" = up ] || { echo "it does not replicate from $from: hawiz run rejoin --on $to" >&2; exit 1; }
+  [ "$kv_link" = up ] || { echo "it does not replicate from $from. If it can reach that server, reconnect it: hawiz run rejoin --on $to" >&2; exit 1; }
   now=$(kv_info)
   has=$(kv_value master_repl_offset "$now")
   echo "$((written > has ? written - has : 0)) bytes behind"

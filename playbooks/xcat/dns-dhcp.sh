@@ -35,7 +35,7 @@ xcat_name_own_lines() {
   if [ -n "$added" ]; then
     echo "warning: xCAT regenerates these files on $node, which drops manual edits; hawiz keeps copies. $added" >&2
   elif [ -n "$unknown" ] && [ -z "${own_lines-}" ]; then
-    echo "note: xCAT regenerates$unknown on $node, which drops any manual edits; hawiz keeps copies" >&2
+    echo "note: none found. xCAT regenerates$unknown on $node, which drops undetected edits; hawiz keeps copies" >&2
   fi
 }
 

@@ -33,9 +33,9 @@ _xcat_own_line_facts() {
     case $config in */kea/*) place= ;; *) place=". Move them to ${place:-a file in the folder of the input own_lines}" ;; esac
     case $config:$lines in */named.conf:*zone*) place="$place. Move the files of these zones into the same folder, and write their full paths there" ;; esac
     if [ -n "$lines" ]; then
-      printf 'warning\tyour own lines in %s\t%s\t%s\n' "$config" "$lines" "xCAT writes that file anew on $to, without them$place"
+      printf 'warning\tmanual edits in %s\t%s\t%s\n' "$config" "$lines" "xCAT regenerates that file on $to, without them$place"
     elif [ ! -e "$config.hawiz-generated" ]; then
-      printf 'note\tyour own lines in %s\t%s\n' "$config" "none found. xCAT regenerates this file, so an edit that hawiz does not detect is lost"
+      printf 'note\tmanual edits in %s\t%s\n' "$config" "none found. xCAT regenerates this file, so an edit that hawiz does not detect is lost"
     fi
   done
 }

@@ -19,7 +19,7 @@ use super::{Emphasis, Series, Style, Symbols};
 use hawiz_core::escape::{display_width, escape_line as harmless};
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan};
 use hawiz_core::records::event::{AnsweredBy, Event, LookTaken, PeerStatus, READY, Record, UNRECORDED};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub struct Transcript {
     style: Style,
@@ -35,7 +35,7 @@ pub struct Transcript {
     /// The beginning and the end are shown once for all systems of an application.
     pub is_part: bool,
     /// Comparisons and outputs that a failover has shown. It repeats its checks after the question.
-    shown: std::collections::BTreeSet<String>,
+    shown: BTreeSet<String>,
     /// Results of a loop that may continue.
     pending: Option<LoopResults>,
     /// The heading of the stage, until another line of the stage is printed.
@@ -49,6 +49,8 @@ pub struct Transcript {
     printed_failure: Option<PrintedFailure>,
     /// The printed reasons why nodes are active that must not be. The final summary does not repeat them.
     active_reasons: Vec<String>,
+    /// The nodes whose last printed proof was a check that passed.
+    shown_inactive: BTreeSet<String>,
     /// Unreachable nodes with the reason that was printed last.
     unreachable: BTreeMap<String, String>,
     /// Title and node of the running step.
@@ -73,6 +75,7 @@ impl Transcript {
             answers: Vec::new(),
             printed_failure: None,
             active_reasons: Vec::new(),
+            shown_inactive: BTreeSet::new(),
             unreachable: BTreeMap::new(),
             current: None,
         }
@@ -199,7 +202,10 @@ impl Transcript {
             Event::NodeUnreachable { node, why } => {
                 self.unreachable.insert(node.clone(), why.clone()).as_ref() == Some(why)
             }
-            Event::ProofTaken { proven: PeerStatus::LookedAt, again, .. } => quiet || (*again && !verbose),
+            Event::ProofTaken { proven: PeerStatus::LookedAt, node, again } => {
+                let is_repeated = !self.shown_inactive.insert(node.clone());
+                quiet || (*again || is_repeated) && !verbose
+            }
             Event::ProofTaken { proven: PeerStatus::Fenced(_) | PeerStatus::Attested, again: true, .. } => !verbose,
             Event::StageStarted { .. } | Event::StageSkipped { .. } => quiet,
             Event::Captured { .. } => false,
@@ -380,6 +386,9 @@ impl Transcript {
             PeerStatus::CannotTell(_) => Emphasis::Doubt,
             PeerStatus::Active(_) | PeerStatus::Alive(_) => Emphasis::Bad,
         };
+        if *status != PeerStatus::LookedAt {
+            self.shown_inactive.remove(node);
+        }
         if let PeerStatus::Active(why) = status {
             // After an undo a part may be left. The next line or the summary says so.
             if self.fold.as_ref().is_some_and(|fold| fold.has_undone) {

@@ -249,8 +249,8 @@ fn an_agent_is_told_the_action_and_the_options_and_the_secret_goes_nowhere_else(
     let (_, last) = ended.out.split_once("a: fenced in this run").expect("the last words name every node");
     assert_eq!(
         last.replace(&run, "RUN"),
-        ": its power is off (fence_test 1); b: active; next: pending clean-up: a was not \
-         deactivated: its power was cut (run RUN); next: when a is back, deactivate it:  hawiz settle [Done]\n"
+        ": its power is off (fence_test 1); b: active; next: pending clean-up: hawiz did not stop the \
+         service on a, because its power was cut (run RUN); next: when a is back, deactivate it:  hawiz settle [Done]\n"
     );
 }
 

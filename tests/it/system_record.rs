@@ -200,7 +200,7 @@ fn the_deactivation_of_an_attested_node_remains_pending_until_it_is_settled() {
         cluster.hawiz(&["status"]).exits_with(4).prints("\n    To finish the clean-up, deactivate b:  hawiz settle\n");
     assert!(
         status.out.contains(
-            "\n    pending: hawiz did not stop the service on b, because an operator attested that it was inactive"
+            "\n    pending clean-up: hawiz did not stop the service on b, because an operator attested that it was inactive"
         ),
         "{}",
         status.out

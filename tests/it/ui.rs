@@ -408,6 +408,16 @@ fn output_that_is_to_be_shown_is_shown_though_all_is_well() {
 }
 
 #[test]
+fn a_node_is_called_inactive_once_unless_a_doubt_came_between() {
+    use hawiz_core::records::event::{Event, PeerStatus};
+    let proof = |proven: PeerStatus| Event::ProofTaken { node: "c".into(), proven, again: false };
+    let (passed, doubt) = (proof(PeerStatus::LookedAt), proof(PeerStatus::CannotTell("no answer".into())));
+    let count = |events: Vec<Event>| term(events).matches("c is not the active node").count();
+    assert_eq!(count(vec![passed.clone(), passed.clone()]), 1);
+    assert_eq!(count(vec![passed.clone(), doubt, passed]), 2);
+}
+
+#[test]
 fn a_stage_has_one_heading_and_a_gate_brings_its_own() {
     use hawiz_core::records::event::{Event, Outcome};
     let page = SharedBuffer::default();

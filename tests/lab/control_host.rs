@@ -124,8 +124,8 @@ impl ControlHost<'_> {
             NodeAccess::Three => {
                 let unknown = format!("the state of {ABSENT} is unknown");
                 // What it owes stays owed until somebody can go there.
-                let its = format!("pending: hawiz did not stop the service on {ABSENT}");
-                let owed = |l: &str| l.trim_start().starts_with("pending: ") && !l.contains(&its);
+                let its = format!("pending clean-up: hawiz did not stop the service on {ABSENT}");
+                let owed = |l: &str| l.trim_start().starts_with("pending clean-up: ") && !l.contains(&its);
                 let open = status.out.lines().any(|l| owed(l) || l.contains("is not finished"));
                 status.code == Some(7)
                     && status.out.lines().next().is_some_and(|l| l.contains("is active") && l.ends_with(&unknown))

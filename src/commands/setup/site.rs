@@ -120,7 +120,7 @@ fn show(system: &System, proposal: &mut Proposal, active: &str, args: &RunArgs) 
         Vec::from_iter(roles.deactivate.iter().map(|node| format!("Deactivate {node}, if it still takes writes")));
     let mut activation = None;
     if roles.activate {
-        later.push(format!("Activate {active} (steps that are already done are skipped)"));
+        later.push(format!("Activate {active}, so that it serves the clients (finished steps are skipped)"));
         // The node serves already, so its present state tells what the activation will change.
         if proposal.procedure == Procedure::Adopt {
             let mut preview = previewer(system, args)(Procedure::Activate, &[active.into()])?.remove(0);

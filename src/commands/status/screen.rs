@@ -169,7 +169,9 @@ impl SystemStatus {
             screen.add(answer.describe());
         }
         if situation.service.as_ref().is_some_and(|answer| answer.reach == Reach::Local) {
-            screen.add("if a firewall admits only clients, add a check from a client to [service] in the site file");
+            screen.add(
+                "if a firewall admits only clients, add a check that runs on a client to the site file's [service]",
+            );
         }
         self.add_findings(&mut screen, style);
         // During an outage it would only be in the way.
@@ -201,7 +203,7 @@ impl SystemStatus {
                     SuggestedCommand::Failover { attest, .. } if !attest.is_empty() => {
                         format!("a planned failover seems possible{}: {}", if_off(attest), way.command)
                     }
-                    _ => "a planned failover seems possible (for all checks: hawiz check failover)".into(),
+                    _ => "a planned failover seems possible (to be sure: hawiz check failover)".into(),
                 },
             }),
             None if situation.has_roles => screen.add("no planned failover is possible"),
@@ -249,7 +251,7 @@ impl SystemStatus {
 
     fn add_findings(&self, screen: &mut Screen, style: &Style) {
         let situation @ Situation { work, record, .. } = &self.situation;
-        work.clean_ups.iter().for_each(|pending| screen.add(format!("pending: {}", pending.describe())));
+        work.clean_ups.iter().for_each(|pending| screen.add(format!("pending clean-up: {}", pending.describe())));
         for (at, lock) in work.locks.iter().enumerate() {
             let first = work.locks[..at].iter().find(|first| lock.run.is_some() && first.run == lock.run);
             let holder = first.map_or(lock.holder.clone(), |first| format!("the same as on {}", first.node));

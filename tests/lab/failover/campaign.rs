@@ -339,7 +339,9 @@ impl Campaign<'_> {
         if station.is_well(&first) {
             return;
         }
-        if station.way() != NodeAccess::Three && first.out.contains(&format!("pending: {ABSENT} ")) {
+        if station.way() != NodeAccess::Three
+            && first.out.contains(&format!("pending clean-up: hawiz did not stop the service on {ABSENT},"))
+        {
             let closed = station.say(&["settle", "--close", ABSENT, "--reason", "it has left the site"]);
             self.log_output(station, &format!("settle --close: {:?}", closed.code), &closed.out);
         }
