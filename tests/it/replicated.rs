@@ -86,6 +86,13 @@ fn status_tells_standbys_from_nodes_that_are_down() {
 }
 
 #[test]
+fn status_does_not_state_the_title_of_a_check_that_could_not_run() {
+    let cluster = cluster(&PLAYBOOK.replace(r#"'cat "$w/$node/follows"'"#, "'echo no client >&2; exit 127'"));
+    cluster.write_file("w/a/active", "");
+    cluster.hawiz(&["status"]).prints("could not check: replicates: ");
+}
+
+#[test]
 fn a_failover_that_leaves_no_standby_names_the_command_that_makes_one() {
     let cluster =
         cluster(&PLAYBOOK.replace(

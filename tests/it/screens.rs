@@ -73,6 +73,10 @@ fn a_result_mentions_the_listed_changes_that_were_not_made() {
         cluster.playbook(&format!("{PLAYBOOK}{step}"));
         let said = answering(&cluster, &["failover"], b"y\r").exits_with(0).prints(totals);
         assert_eq!(said.out.contains("the others"), !step.is_empty(), "{}", said.out);
+        // Here each stage has a question of its own.
+        cluster.hawiz(&["deactivate", "--on", "b", "--yes"]).exits_with(0);
+        let said = answering(&cluster, &["activate", "--on", "a"], b"y\r").exits_with(0);
+        assert_eq!(said.out.contains("the others"), !step.is_empty(), "{}", said.out);
     }
 }
 

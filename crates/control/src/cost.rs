@@ -133,7 +133,7 @@ impl Situation {
     fn cost_of_failover(&self, from: &str, is_unplanned: bool) -> String {
         match (is_unplanned, self.active_node()) {
             (true, _) if !self.is_exclusive() => {
-                format!("Treats {from} as lost, and runs the service on the other nodes.")
+                format!("Treats {from} as lost. If it ran the service, another node takes over.")
             }
             _ if !self.is_exclusive() => format!("Takes the service off {from}. The plan shows the steps."),
             (true, _) if self.is_replicated && self.silent().len() > 1 => {

@@ -281,6 +281,10 @@ impl Survey<'_> {
             (_, Some((_, evidence))) => (Role::Inactive, evidence.as_str()),
             (_, None) => (Role::Inactive, "reachable"),
         };
+        // The evidence begins with the title of a check, which would read as a finding.
+        let is_undecided = matches!(status, PeerStatus::CannotTell(_))
+            || role == Role::Inactive && member.is_some_and(|member| member.state == MemberState::Unknown);
+        let lead = if is_undecided && silence.is_none() && !evidence.is_empty() { "could not check: " } else { "" };
         let has_obstacle = self.false_checks(playbook, |step| step.alarm).iter().any(|look| look.node == name);
         let failed = self.checks_with(&self.plan.proof, name, LookAnswer::No);
         let has_address = failed.iter().any(|step| all_looks(step, |look| look.kind.checks_address()));
@@ -289,7 +293,7 @@ impl Survey<'_> {
             role,
             has_address,
             has_obstacle,
-            evidence: evidence.into(),
+            evidence: format!("{lead}{evidence}"),
             is_silent: silence.is_some(),
             ..Node::default()
         }

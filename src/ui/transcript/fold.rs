@@ -43,7 +43,9 @@ pub(super) struct Fold {
     done: BTreeSet<String>,
     /// The instances of the changes that clients notice.
     noticed: BTreeSet<String>,
-    /// One of them was already done, or its condition was false.
+    /// The instances of the changes that a question lists or counts.
+    announced: BTreeSet<String>,
+    /// One of them was already done, or its condition was false, after the operator had agreed to it.
     has_left_out: bool,
     /// The changes that no line has counted yet.
     changes: Vec<Made>,
@@ -59,10 +61,14 @@ impl Fold {
         let moving = plans.into_iter().flatten().filter(|plan| moves_service(plan) && !is_drill);
         let noticed =
             moving.flat_map(|plan| plan.steps().filter(|step| step.is_change() && !is_bookkeeping(plan, step)));
+        let noticed: BTreeSet<String> = noticed.map(|step| step.instance.clone()).collect();
+        let is_one_decision = plan.failover.is_some() || is_drill;
+        let changes = plan.steps().filter(|step| step.is_change()).map(|step| step.instance.clone());
         Fold {
-            noticed: noticed.map(|step| step.instance.clone()).collect(),
+            announced: if is_one_decision { noticed.clone() } else { changes.collect() },
+            noticed,
             series,
-            is_one_decision: plan.failover.is_some() || is_drill,
+            is_one_decision,
             has_roles: (plan.procedure.activates() || deactivates) && plan.exclusive || is_drill,
             is_shipped: plan.is_shipped(),
             is_drill,
@@ -81,7 +87,7 @@ impl Fold {
 
     pub fn note(&mut self, event: &Event) {
         if let Event::StepFinished { step, outcome: Outcome::Already | Outcome::Skipped(_), .. } = event {
-            self.has_left_out |= self.noticed.contains(step);
+            self.has_left_out |= self.is_listed && self.announced.contains(step);
         }
         match event {
             Event::GateAnswered { by, .. } | Event::GateAnsweredEarly { by, .. } => {
@@ -149,7 +155,7 @@ impl Fold {
         let has_uncounted = !std::mem::take(&mut self.changes).is_empty();
         let checks = (checks > 0).then(|| count(checks, "check passed", "checks passed"));
         // The question has listed changes that got no line, which must not look as if they were forgotten.
-        let has_others = self.has_left_out && self.is_one_decision && self.is_listed;
+        let has_others = std::mem::take(&mut self.has_left_out);
         let others = if has_others { ", the others already done or skipped" } else { "" };
         let changes = (has_uncounted || has_others).then(|| count(changes, "change made", "changes made") + others);
         changes.into_iter().chain(checks).reduce(|one, other| format!("{one}; {other}"))
