@@ -61,12 +61,13 @@ def by_script(hosts: Stack, source: str) -> float:
 def without_guards(hosts: Stack) -> Iterator[None]:
     key = (hosts.station / "key").read_text()
     units = "$(cd /etc/systemd/system; ls -d hawiz-*.timer hawiz-address-*.service 2>/dev/null)"
+    drop_ins = "find /etc/systemd/system /usr/local/lib/systemd/system -path '*.d/*-hawiz-*' 2>/dev/null"
     for node in NODES:
         hosts.on(node, f"umask 077; echo '{key}' >/root/key; systemctl stop {units}")
-        hosts.on(node, 'for file in /etc/systemd/system/*.d/50-hawiz-*; do mv "$file" "$file.off"; done; systemctl daemon-reload')
+        hosts.on(node, f'for file in $({drop_ins}); do mv "$file" "$file.off"; done; systemctl daemon-reload')
     yield
     for node in NODES:
-        hosts.on(node, 'for file in /etc/systemd/system/*.d/*.off; do mv "$file" "${file%.off}"; done; systemctl daemon-reload')
+        hosts.on(node, f'for file in $({drop_ins}); do mv "$file" "${{file%.off}}"; done; systemctl daemon-reload')
         hosts.on(node, f"systemctl start {units}")
 
 
