@@ -159,7 +159,8 @@ fn what_is_found_on_the_way_reaches_the_same_commands_in_a_run_pasted_and_on_pap
 
     cluster.reset();
     let page = cluster.hawiz(&["plan", "activate", "--on", "a", "--format", "md"]).exits_with(0);
-    let sh = |_: &str, script: &str| {
+    let sh = |place: &str, script: &str| {
+        assert!(["a", "b"].contains(&place), "`{place}` is no node");
         let mut sh = Command::new("sh");
         sh.args(["-c", script]).env_clear().envs(cluster.environment()).stdin(Stdio::null()).output().expect("sh")
     };

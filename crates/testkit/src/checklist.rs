@@ -148,7 +148,8 @@ impl PageStage {
         }
         let Some(step) = self.steps.last_mut() else {
             if let Some(note) = line.strip_prefix('*').and_then(|l| l.strip_suffix('*')) {
-                self.place = note.rsplit(" · ").next().unwrap_or_default().into();
+                let place = note.rsplit(" · ").next().unwrap_or_default();
+                self.place = place.strip_prefix("on ").unwrap_or(place).into();
             }
             return;
         };
@@ -389,7 +390,7 @@ impl PageRun<'_> {
     }
     /// Which host a place is: itself, a node that was found, or the first of several that can be reached.
     fn at(&self, place: &str) -> String {
-        if let Some(node) = self.known.get(place) {
+        if let Some(node) = place.strip_prefix("the ").and_then(|role| self.known.get(&role.replace(' ', "_"))) {
             return node.clone();
         }
         let Some(list) = place.strip_prefix("the first of ").and_then(|l| l.strip_suffix(" that can be reached"))
