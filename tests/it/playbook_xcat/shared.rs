@@ -95,7 +95,7 @@ fn a_directory_may_be_a_mount_of_its_own_and_must_be_one_then() {
     assert!(said.contains("/install is on this node's own file system"), "{said}");
     let (code, said) = hawiz(&sandbox, &format!("/bin/mount -t tmpfs nas /install && {ACTIVATE}"));
     assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("/install lies on nas"), "{said}");
+    assert!(said.contains("/install is on nas"), "{said}");
     sandbox.delete();
 }
 
