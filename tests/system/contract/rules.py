@@ -69,12 +69,13 @@ def dry_run(dry: Result, real: Result) -> Iterator[Failure]:
     ways_back = [document["way_back"] for document in documents.values() if "way_back" in document]
     ways_back += [plan for document in documents.values() for plan in document.get("returns", [])]
     documents |= {scope_of(plan): {"plan": plan, "looks": []} for plan in ways_back}
+    is_rollback = real.words[0] == "rollback"
     for run in real.runs if dry.code == 0 else []:
+        # The plan of an undo is no failover, so it has no source.
+        document = documents.get(scope_of(run.plan | {"failover": None} if is_rollback else run.plan))
         # A run that fails may undo its changes, which only the dry run of `rollback` shows.
-        for intent in run.of_type("undo-intent" if real.words[0] == "rollback" else "step-intent"):
-            if intent["step"] in changes_of(run.plan) and (
-                what := difference(documents.get(scope_of(run.plan)), run, intent)
-            ):
+        for intent in run.of_type("undo-intent" if is_rollback else "step-intent"):
+            if intent["step"] in changes_of(run.plan) and (what := difference(document, run, intent)):
                 yield Failure(2, f"the dry run of `{real.name}` {what}", intent["step"])
 
 

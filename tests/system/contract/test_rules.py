@@ -78,6 +78,14 @@ def test_the_dry_run_of_a_rollback_shows_the_undo():
     assert "short form" in kinds(rules.dry_run(dry(plan("stop unit")), rollback))
 
 
+def test_the_undo_is_found_for_a_failover_whose_target_the_cluster_chooses():
+    elected = plan() | {"target": None, "failover": {"from": "a"}}
+    undo = plan("stop unit", ("stop", None)) | {"target": None}
+    rollback = Result(("rollback",), 9, runs=[Run(elected, [INTENT | {"type": "undo-intent"}], {"b": ["stop unit"]})])
+    assert not kinds(rules.dry_run(dry(undo), rollback))
+    assert "lacks a command" in kinds(rules.dry_run(dry(undo | {"stages": []}), rollback))
+
+
 @pytest.mark.parametrize(
     ("result", "after", "wanted"),
     [
