@@ -13,7 +13,12 @@ from tests.system.contract.subjects.subject import TIMEOUT, Repair, Subject
 LOG_RETENTION = 1000
 # For `log_gone`. A server with another fault must not miss as many writes of the client.
 SHORT_RETENTION = 40
-CANNOT_APPLY = "/var/lib/one/cannot-apply"
+# The fault `broken` is in the database, so that a copy of the leader's database removes it, and a rollback returns it.
+UNAPPLIED = "from logdb where not applied"
+
+
+def psql(statement: str) -> str:
+    return f"cd / && runuser -u postgres -- psql -qAtX -d opennebula -c '{statement}'"
 
 
 class Transport(xmlrpc.client.Transport):
@@ -79,12 +84,12 @@ class Brest(Subject):
         return set(map(int, zone_name(self.hosts.address[node]).split("-")[1:]))
 
     def follows(self, node: str, number: int) -> bool:
-        return super().follows(node, number) and not self.hosts.path(node, CANNOT_APPLY).exists()
+        return super().follows(node, number) and self.hosts.inside(node, psql(f"select 1 {UNAPPLIED}")) != (0, "1")
 
     def break_replication(self, node: str, fault: Fault, active: str, write: Callable[[], None]) -> Repair | None:
         if fault is Fault.BROKEN:
-            self.hosts.on(node, f"touch {CANNOT_APPLY}")
-            return lambda: self.hosts.on(node, f"rm -f {CANNOT_APPLY}")
+            self.hosts.on(node, psql("insert into logdb values (0, false)"))
+            return lambda: self.hosts.on(node, psql(f"delete {UNAPPLIED}"))
         self.stop(node)
         for other in self.nodes:
             self.hosts.on(other, f"sed -i '/LOG_RETENTION =/s/=.*/= {SHORT_RETENTION}/' /etc/one/one.d/raft.conf")
