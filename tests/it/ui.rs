@@ -238,6 +238,48 @@ fn a_gate_of_very_many_changes_still_shows_the_point_of_no_return() {
     assert!(drawn.short.iter().any(|l| l.contains("101 changes, 100 can be undone")));
 }
 
+/// What is known after the condition of a step or a stage was checked.
+fn with_condition(of: &str, answer: Option<hawiz_core::plan::LookAnswer>) -> Observations {
+    use hawiz_core::{plan::LookPurpose, records::event::Event};
+    let mut looks = Observations::default();
+    let event = answer.map(|answer| Event::Looked(looked(of, "", LookPurpose::When, answer, "")));
+    looks_at(&mut looks, &records(Vec::from_iter(event)));
+    looks
+}
+
+#[test]
+fn a_gate_promises_a_change_with_a_condition_only_if_that_is_true() {
+    use hawiz_core::plan::{Gate, LookAnswer};
+    let mut rename = step("xcatmn2", "p/s/x", None, "Restore the name", change("is", "rename", undo("back")));
+    rename.when = Some(look("differs"));
+    let plan = bare(vec![stage("p/s", "Names", None, Gate::Ask, vec![rename])]);
+    let drawn = |answer| {
+        let looks = with_condition("p/s/x@xcatmn2", answer);
+        QuestionRenderer { width: 80, ascii: true }.gate(&plan, &plan.stages[0], &looks).short.join("\n")
+    };
+    assert!(drawn(None).contains("Restore the name, if needed"), "{}", drawn(None));
+    let certain = drawn(Some(LookAnswer::Yes));
+    assert!(certain.contains("Restore the name") && !certain.contains("if needed"), "{certain}");
+}
+
+#[test]
+fn a_live_drill_announces_only_the_questions_that_it_will_ask() {
+    use hawiz_core::plan::{Gate, LookAnswer, drill::Drill};
+    for (has_condition, answer, expected) in [
+        (false, None, "`Confirm` is asked both times."),
+        (true, None, "`Confirm` may be asked each time."),
+        (true, Some(LookAnswer::Yes), "`Confirm` may be asked each time."),
+        (true, Some(LookAnswer::No), "This answer covers both failovers."),
+    ] {
+        let mut plan = bare(vec![stage("p/s", "Confirm", None, Gate::Ask, Vec::new())]);
+        plan.drill = Some(Drill::There);
+        plan.stages[0].when = has_condition.then(|| look("is_down"));
+        let drawn =
+            QuestionRenderer { width: 200, ascii: true }.failover(&plan, 0, &with_condition("p/s", answer), &[]);
+        assert!(drawn.short[0].contains(expected), "{:#?}", drawn.short);
+    }
+}
+
 #[test]
 fn questions_say_what_happened_and_what_stands() {
     let plan = plan();

@@ -162,7 +162,7 @@ fn confirm(
     for StoredRun { loaded, state, .. } in runs {
         let steps = state.steps_to_undo().into_iter().map(|step| &state.steps[step]);
         let lines = Vec::from_iter(steps.map(|step| format!("{}  {}", step.node, step.title)));
-        print_list(common, &format!("To undo in {}:", loaded.plan.system_name()), &lines);
+        print_list(common, &format!("Changes to undo in {}:", loaded.plan.system_name()), &lines);
     }
     Ok(preview::ask(common, &RunArgs::default(), "rollback")?.map(|_| AnswerArgs { yes: true, ..answer.clone() }))
 }

@@ -90,11 +90,21 @@ impl Row<'_> {
 fn headline(plan: &Plan, looks: &Observations, earlier: &[Duration]) -> String {
     let (from, to) = (plan.source().unwrap_or_default(), plan.target.as_deref().unwrap_or("another node"));
     let lost = if plan.lost_node().is_some() { format!(", with {from} treated as lost") } else { String::new() };
-    format!("Fail over from {from} to {to}{lost}{}", consequences(plan, looks.was_down, earlier))
+    let rest = consequences(plan, looks.was_down, earlier, own_question(plan, looks));
+    format!("Fail over from {from} to {to}{lost}{rest}")
 }
 
-/// The rest of the headline.
-pub(super) fn consequences(plan: &Plan, is_down: bool, earlier: &[Duration]) -> String {
+/// The first stage whose gate is asked whatever the operator has answered before.
+pub(super) fn own_question<'p>(plan: &'p Plan, looks: &Observations) -> Option<&'p Stage> {
+    plan.stages.iter().filter(|stage| !stage_skipped(stage, Some(looks))).find(|stage| match stage.gate {
+        Gate::Open => false,
+        Gate::Ask => !stage.steps.iter().any(Step::is_change),
+        _ => true,
+    })
+}
+
+/// The rest of the headline. `asked` is an [`own_question`].
+pub(super) fn consequences(plan: &Plan, is_down: bool, earlier: &[Duration], asked: Option<&Stage>) -> String {
     let mut sorted = earlier.to_vec();
     sorted.sort();
     let target = plan.rto.map(|rto| format!("target {}", time_span(rto)));
@@ -110,14 +120,11 @@ pub(super) fn consequences(plan: &Plan, is_down: bool, earlier: &[Duration]) -> 
         None => format!(" Expected downtime: not measured yet{notes}."),
     };
     if plan.drill == Some(hawiz_core::plan::drill::Drill::There) {
-        // These gates are asked in each direction, whatever the operator has answered before.
-        let has_own_question = |stage: &Stage| match stage.gate {
-            Gate::Open => false,
-            Gate::Ask => !stage.steps.iter().any(Step::is_change),
-            _ => true,
-        };
         let cost = if plan.exclusive { ": two outages" } else { "" };
-        return match plan.stages.iter().find(|stage| has_own_question(stage)) {
+        return match asked {
+            Some(stage) if stage.when.is_some() || stage.done.is_some() => {
+                format!(", AND BACK{cost}. `{}` may be asked each time.{outage}", stage.title)
+            }
             Some(stage) => format!(", AND BACK{cost}. `{}` is asked both times.{outage}", stage.title),
             None => format!(", AND BACK{cost}. This answer covers both failovers.{outage}"),
         };

@@ -14,6 +14,7 @@ use crate::ui::plan::status::with_early_values;
 use crate::ui::plan::{StepStatus, stage_text, step_status};
 use crate::ui::short::{Known, beside_or_below};
 use crate::ui::{Observations, Style};
+use hawiz_control::certainty::Certainty;
 use hawiz_core::catalog::Subject;
 use hawiz_core::escape::escape_line as harmless;
 use hawiz_core::plan::{Gate, LookAnswer, LookPurpose, Plan, Proof, Stage, Step, StepKind, Undo};
@@ -211,7 +212,10 @@ impl QuestionRenderer {
         } else {
             String::new()
         };
-        let mut left = format!("  {} {node}{}", m.change, gate.title(step));
+        let condition = looks.one(&step.instance, LookPurpose::When);
+        let is_certain = step.when.is_none() || condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes);
+        let certainty = if is_certain { Certainty::Certain } else { Certainty::IfNeeded };
+        let mut left = format!("  {} {node}{}{}", m.change, gate.title(step), certainty.mark());
         if matches!(&step.what, StepKind::Change(change) if change.tty) {
             left += &format!(" ({})", terminal_note(plan, step));
         }
