@@ -40,7 +40,7 @@ VARYING = [
     (r"\b\d+ records", "N records"),
     (r"hawiz \d+\.\d+\.\d+", "hawiz VERSION"),
     # Where a command is wrapped and cut depends on the length of the folder's name.
-    (r'(Undo: \w+)\s+(:|rm)\s+>?".*', r"\1  \2 FILE"),
+    (r'(Undo: \w+)\s+(:|rm)\s+>?".*(\n +echo .*)?', r"\1  \2 FILE"),
     (r"(?<=\S)  +", "  "),
 ]
 # Their number does not depend on the speed of the machine.
