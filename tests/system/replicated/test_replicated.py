@@ -170,7 +170,7 @@ def test_push_brings_the_data(pair):
     [
         ({"role": "echo leader"}, '`role` printed "leader"'),
         ({"role": "no-such-tool | grep -q x && echo primary || echo standby"}, "not found standby"),
-        ({"position": "false"}, "`position` has failed"),
+        ({"position": "false"}, "`position` of the site file has failed"),
         ({"promote": "echo 'a"}, "b: role standby a: position 5 b: position 5 error: `promote` does not work"),
     ],
 )
