@@ -164,6 +164,7 @@ impl LoadedFiles {
             places: self.values.places(),
             sources: self.values.source.iter().chain(&self.sources).cloned().collect(),
             identity: Some(self.identity().clone()),
+            known_gates: self.values.answers.known_gates().filter(|_| !self.ignores_digests),
             without_digests: self.is_only_shown && self.values.source.is_none(),
         }
     }

@@ -160,7 +160,7 @@ impl DryRun<'_> {
             let loss = hawiz_core::records::active_node::possible_loss(plan, &inspection.proof);
             // With a probe, the forecast states the loss of a failover.
             inspection.warned.extend(loss.filter(|_| plan.probe().and(plan.source()).is_none()));
-            inspection.warned.extend(plan.unused_target_warning());
+            inspection.warned.extend(plan.warnings());
             inspection.warned.extend(refusals::service_warning(plan, &inspection, nodes));
             let (refused, named) = refusals::of_new_run(plan, &inspection, nodes);
             of_nodes.extend(refused);

@@ -177,8 +177,9 @@ fn newest_replica(
 pub(crate) fn make_safe(system: &load::System, plan: &mut Plan, run: &str) -> Result<(), Fatal> {
     let site = system.nodes()?;
     use_own_connections(plan, &site.nodes, &site.secrets)?;
-    let files = || system.files().map(|files| files.for_run(plan));
-    check_local_commands(run, plan, || files()?.plan_again(plan), || files().ok()?.plan_of_release(plan))?;
+    let files = system.files().map(|files| files.for_run(plan));
+    let released = files.iter().flat_map(|files| files.plans_of_releases(plan));
+    check_local_commands(run, plan, || files.clone()?.plan_again(plan), released)?;
     for source in plan.sources.iter_mut().filter(|source| source.what == "site") {
         source.path = system.common.absolute(&site.path).display().to_string();
     }
@@ -404,9 +405,10 @@ mod tests {
     }
 
     #[test]
-    fn a_control_host_that_is_a_node_accepts_the_plans_of_c092caba_unless_they_were_edited() {
-        for name in ["service", "postgres", "mariadb", "valkey", "xcat", "brest", "osmh", "rhel-ha-aws"] {
-            let folder = format!("{}/tests/data/released-c092caba/{name}", env!("CARGO_MANIFEST_DIR"));
+    fn a_control_host_that_is_a_node_accepts_released_plans_unless_they_were_edited() {
+        let names = ["service", "postgres", "mariadb", "valkey", "xcat", "brest", "osmh", "rhel-ha-aws"];
+        for (release, name) in names.map(|name| ("c092caba", name)).into_iter().chain([("143d372f", "postgres")]) {
+            let folder = format!("{}/tests/data/released-{release}/{name}", env!("CARGO_MANIFEST_DIR"));
             let packed = fs::File::open(format!("{folder}/plans/failover.json.gz")).unwrap();
             let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
             let mut plan: Plan =
@@ -424,9 +426,8 @@ mod tests {
             ])
             .common;
             let files = LoadedSite::read(&common, &InputArgs::default()).unwrap().whole.files().unwrap().for_run(&plan);
-            let check = |plan: &Plan| {
-                check_local_commands("R", plan, || files.plan_again(plan), || files.plan_of_release(plan))
-            };
+            let check =
+                |plan: &Plan| check_local_commands("R", plan, || files.plan_again(plan), files.plans_of_releases(plan));
             plan.here = plan.source().map(String::from).or(plan.target.clone());
             assert_eq!(check(&plan).map_err(|error| error.message), Ok(()), "{name}");
             plan.functions.iter_mut().for_each(|(_, text)| text.0.extend(b"\nid"));

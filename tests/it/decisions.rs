@@ -67,7 +67,7 @@ address = "192.0.2.2"
 address = "192.0.2.3"
 "#;
 
-const ONE_MORE_STEP: &str = "[[activate.step]]\nname = \"More\"\ncheck.sh = 'true'\n[[deactivate]]";
+const ONE_MORE_CHANGE: &str = "[[activate.step]]\nname = \"More\"\nrun.sh = 'true'\nundo.none = 'no'\n[[deactivate]]";
 
 /// A playbook and a site, and whether the playbook counts as shipped.
 #[derive(Clone)]
@@ -168,6 +168,24 @@ fn shell_text_counts_only_if_it_is_the_sites_own() {
 }
 
 #[test]
+fn the_checks_behind_a_gate_count_only_if_they_are_the_sites_own() {
+    let more = |check: &str| format!("[[activate.step]]\nname = \"More\"\n{check}\n[[deactivate]]");
+    let checks =
+        ["check.sh = 'true'", "on = 'peers'\ncheck.service-active = { unit = 'web' }", "check.sh = 'helper \"$size\"'"];
+    let checks = checks.map(more);
+    let mut edits = Vec::from_iter(checks.iter().map(|check| ("[[deactivate]]", check.as_str())));
+    edits.push(("stage = \"Go\"", "stage = \"Go\"\nwhen.sh = 'true'"));
+    Case::new(false).assert_changes(&edits, (true, true));
+    Case::new(true).assert_changes(&edits, (false, false));
+    // A function with a revision counts where a change calls it, and not where a check does.
+    let revised =
+        Case { revisions: vec![("functions.helper".into(), 1)], ..Case::new(true) }.with("helper; echo", "echo");
+    edits.push(("test -e /done", "helper"));
+    revised.assert_changes(&edits, (false, false));
+    revised.assert_changes(&[("echo back", "helper")], (true, true));
+}
+
+#[test]
 fn nodes_values_operations_and_steps_always_count() {
     let edits = [
         ("size = \"20\"", "size = \"21\""),
@@ -182,7 +200,7 @@ fn nodes_values_operations_and_steps_always_count() {
         ("id = \"script\"", "id = \"script\"\neach.n = [\"1\", \"2\"]"),
         ("id = \"script\"", "id = \"script\"\non-failure = \"continue\""),
         ("undo.sh = 'echo back'", "no-return = \"it is gone\""),
-        ("[[deactivate]]", ONE_MORE_STEP),
+        ("[[deactivate]]", ONE_MORE_CHANGE),
         ("  [[activate.step]]\n  id = \"call\"\n  name = \"Call\"\n  manual = \"Call the desk.\"", ""),
     ];
     for case in [Case::new(false), Case::new(true)] {
@@ -269,6 +287,8 @@ fn a_gate_of_activate_has_one_digest_in_a_failover_unless_it_reads_the_source() 
         let reads = case.with("echo back", "echo \"$from\"");
         assert_ne!(from(&reads, "b").0, from(&reads, "c").0);
     }
+    let checks = Case::new(true).with("test -e /done", "test -e \"$from\"");
+    assert_eq!(from(&checks, "b").0, from(&checks, "c").0);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //!
 //! `cargo test --test it -- failover::` runs one of them.
 
+mod added_stages; // shipped stages that are newer than an answers file
 mod advice;
 mod application; // several systems in one site file
 mod boot_guard; // the ownership record and the boot guard
@@ -60,6 +61,7 @@ mod released_state; // plans, runs and node records of the last release
 mod renew; // `plan --renew`
 mod replicated; // an active node and its standbys
 mod report; // `hawiz report`
+mod revisions; // the lines of `playbooks/revisions.txt`
 mod role_guard;
 mod run_as; // scripts of another user
 mod runs; // `hawiz runs`
@@ -71,7 +73,6 @@ mod secrets; // secrets stay secret
 mod service; // as its clients see it
 mod session; // the shell on a node
 mod shipped_layout; // the size of the shipped playbooks, and where their scripts are
-mod shipped_revisions; // a change of a shipped playbook needs a decision
 mod simulator; // random playbooks and faults on the model of the nodes
 mod system_record; // who is active since when
 mod takeover; // a second control host continues a run

@@ -1,6 +1,6 @@
 //! Answers files that were written for a release still answer every question of the shipped playbooks.
 //!
-//! Those of f96a6bc and c092caba need no renewal. `released_state.rs` describes their folders.
+//! Those of f96a6bc, c092caba and 143d372f need no renewal. The `README.md` in each `tests/data/released-*` describes them.
 //!
 //! `tests/data/answers-6ea3ec7` has the example site file of each playbook and an answers file for each procedure, with the digests
 //! that this release computed. They are never written anew. `renew.txt` lists the answers that hawiz refuses today because the commands
@@ -118,6 +118,28 @@ fn those_of_f96a6bc_need_no_renewal() {
 #[test]
 fn those_of_c092caba_need_no_renewal() {
     need_no_renewal("c092caba", 9);
+}
+
+#[test]
+fn those_of_143d372f_need_no_renewal() {
+    need_no_renewal("143d372f", 11);
+}
+
+#[test]
+fn a_released_answer_does_not_fit_another_site() {
+    let cluster = TestCluster::new("");
+    for release in ["c092caba", "143d372f"] {
+        let folder = testkit::project().join(format!("tests/data/released-{release}/postgres"));
+        let read = |name: &str| std::fs::read_to_string(folder.join(name)).expect("it is readable");
+        let mut site: toml::Table = read("hawiz.toml").parse().expect("it is TOML");
+        site["inputs"]["vip"] = "192.0.2.99".into();
+        cluster.write_file("hawiz.toml", &site.to_string());
+        let refused = refused(&cluster.dir.join("hawiz.toml"), &read("failover.toml"));
+        assert_eq!(
+            refused,
+            ["plan", "failover/go-on-without-the-server-of-from", "deactivate/stop-the-primary-target"]
+        );
+    }
 }
 
 fn need_no_renewal(release: &str, folders: usize) {

@@ -4,7 +4,7 @@
 //! releases have set up.
 
 use crate::released_answers::sorted;
-use hawiz_core::plan::Plan;
+use hawiz_core::plan::{Plan, holds};
 use serde_json::Value;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,8 @@ fn unpacked(playbook: &Path) -> TestCluster {
 
 #[test]
 fn each_plan_is_read_without_loss() {
-    for file in playbooks().iter().flat_map(|playbook| sorted(&playbook.join("plans"))) {
+    let newest = testkit::project().join("tests/data/released-143d372f/postgres");
+    for file in playbooks().iter().chain([&newest]).flat_map(|playbook| sorted(&playbook.join("plans"))) {
         let (packed, mut text) = (std::fs::File::open(&file).expect("it is readable"), String::new());
         flate2::read::GzDecoder::new(packed).read_to_string(&mut text).expect("it is gzip");
         let (documents, place) = (values(&text), file.display().to_string());
@@ -79,6 +80,7 @@ fn each_plan_is_read_without_loss() {
         for stored in items(&documents).iter().map(|document| &document["plan"]) {
             let plan: Plan = serde_json::from_value(stored.clone()).unwrap_or_else(|error| panic!("{place}: {error}"));
             assert!(!plan.stages.is_empty(), "{place}");
+            assert!(holds(&plan, true), "{place}: its commands have other digests today, so it counts as edited");
             assert_kept(stored, &serde_json::to_value(&plan).expect("it is plain data"), &place);
         }
     }

@@ -152,7 +152,8 @@ pub fn undo_plan(first: &Plan, state: &RunState, clean_up: &PendingCleanUp) -> O
     plan.proof.extend(plan.undone.take());
     (plan.target, plan.closing, plan.failover, plan.reactivation, plan.rto, plan.rpo) = Default::default();
     (plan.standby, plan.fences, plan.moving, plan.alive, plan.service, plan.guards, plan.off) = Default::default();
-    (plan.short_forms, plan.objects, plan.decisions, plan.together, plan.data) = Default::default();
+    (plan.short_forms, plan.objects, plan.decisions, plan.together, plan.data, plan.left_out_stages) =
+        Default::default();
     let mut secrets = Vec::new();
     plan.stages[0].for_commands(|command| secrets.extend(command.stdin.iter().flat_map(|stdin| stdin.0.clone())));
     plan.secrets.retain(|secret| secrets.contains(&hawiz_core::shell::StdinPart::Secret(secret.name.clone())));

@@ -79,12 +79,12 @@ pub fn use_own_connections(plan: &mut Plan, site: &[Node], secrets: &[(String, V
 }
 
 /// Refuses commands for this machine that its own playbook does not have: someone with access to a node could have written
-/// them into the replica. `own` and `released` make the plan again from the files of this machine.
+/// them into the replica. `own` and `released` are the same plan from the files of this machine.
 pub fn check_local_commands(
     run: &str,
     plan: &Plan,
     own: impl FnOnce() -> Result<Plan, Fatal>,
-    released: impl FnOnce() -> Option<Plan>,
+    mut released: impl Iterator<Item = Plan>,
 ) -> Result<(), Fatal> {
     if local_steps(plan).chain(local_steps(plan.in_force(true))).next().is_none() {
         return Ok(());
@@ -92,7 +92,7 @@ pub fn check_local_commands(
     let differs = |own: Plan| difference(plan, &own).or_else(|| difference(plan.in_force(true), own.in_force(true)));
     let why = match own().map(differs) {
         Ok(None) => return Ok(()),
-        _ if released().map(differs) == Some(None) => return Ok(()),
+        _ if released.any(|own| differs(own).is_none()) => return Ok(()),
         Ok(Some(title)) => format!("`{title}` is not the same in the playbook of this host"),
         Err(error) => error.message,
     };

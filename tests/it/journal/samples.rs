@@ -231,6 +231,7 @@ pub fn plan() -> Plan {
         addresses: vec![Value::from("10.5.106.7")],
         rto: None,
         rpo: None,
+        left_out_stages: Vec::new(),
         drill: None,
         short_forms: Default::default(),
         short_commands: Default::default(),

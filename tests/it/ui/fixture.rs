@@ -163,6 +163,7 @@ pub fn bare(stages: Vec<Stage>) -> Plan {
         addresses: vec![],
         rto: None,
         rpo: None,
+        left_out_stages: Vec::new(),
         drill: None,
         short_forms: Default::default(),
         short_commands: Default::default(),

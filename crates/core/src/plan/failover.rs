@@ -78,7 +78,7 @@ impl Plan {
     pub fn named_target(&self) -> Option<String> {
         self.target.clone().or_else(|| self.failover.as_ref()?.unused_target.clone())
     }
-    pub fn unused_target_warning(&self) -> Option<String> {
+    pub(super) fn unused_target_warning(&self) -> Option<String> {
         let to = self.failover.as_ref()?.unused_target.as_ref()?;
         Some(format!("`--to {to}` is ignored, because the cluster chooses the target: another node may take over"))
     }

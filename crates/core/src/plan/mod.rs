@@ -178,6 +178,9 @@ pub struct Plan {
     /// Its part in `hawiz drill`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<drill::Drill>,
+    /// The ids of shipped stages that it lacks, because they are newer than the answers file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out_stages: Vec<String>,
     /// The digest of its commands, as each release computes it. [`Plan::content_hash`] covers more.
     pub digest: String,
     /// The digest of what the operator decided about the whole plan. Empty in plans of older versions.
@@ -220,6 +223,18 @@ impl Plan {
     /// Those of the moving addresses that ARP finds.
     pub fn ipv4_addresses(&self) -> std::collections::BTreeSet<std::net::Ipv4Addr> {
         self.addresses.iter().filter_map(|address| address.to_display().parse().ok()).collect()
+    }
+
+    /// Where it does less than the operator may expect.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.unused_target_warning().into_iter().chain(self.left_out_warnings())
+    }
+
+    pub fn left_out_warnings(&self) -> impl Iterator<Item = String> {
+        let remedy = "To run it, write a new answers file";
+        let warning =
+            move |id| format!("the new stage `{id}` is left out, because the answers file lacks its gate. {remedy}");
+        self.left_out_stages.iter().map(warning)
     }
 
     /// The digest that a new answers file gets.

@@ -225,6 +225,7 @@ pub fn plan(stages: Vec<Stage>) -> Plan {
         addresses: Vec::new(),
         rto: None,
         rpo: None,
+        left_out_stages: Vec::new(),
         drill: None,
         short_forms: Default::default(),
         short_commands: Default::default(),

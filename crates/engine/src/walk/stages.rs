@@ -201,7 +201,7 @@ fn begin(cx: &mut Context) -> EngineResult<usize> {
     if !resumed && will_ask_for_attestation(cx) {
         crate::data::proof::before_questions(cx)?;
     }
-    if let Some(text) = plan.unused_target_warning() {
+    for text in plan.warnings() {
         cx.run.record(Event::Noted { text })?;
     }
     let informed = cx.run.clock.now();

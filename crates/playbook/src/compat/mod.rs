@@ -1,15 +1,16 @@
-//! The playbooks and answers files of the releases, one module for each release. What they have stored is in
-//! [`hawiz_core::compat`].
+//! The playbooks and answers files of the releases. What they have stored is in [`hawiz_core::compat`].
 //!
-//! Invariant: the modules of the releases are frozen. A new check or a corrected script needs no change here.
+//! Invariant: the archives and the modules of the releases are frozen. A new check or a corrected script needs no change here.
 //!
-//! A digest in an answers file covers the checks of its stage, or even their text. To recognise a released one, hawiz plans the
-//! procedure once more with the playbooks of the release. That digest counts if both plans have the same changes behind the gate.
+//! Up to 143d372f, a digest in an answers file covers the checks of its stage, or even their text. To recognise such a digest, hawiz
+//! plans the procedure once more with the playbooks of the release. The digest counts if both plans have the same changes behind the gate.
 
-pub mod release_c092caba;
+mod archive;
 pub mod release_f96a6bc;
 #[cfg(test)]
 mod tests;
+
+pub use archive::Release;
 
 use crate::planner::{PlanRequest, plan_with_changes};
 use crate::playbook::Playbook;

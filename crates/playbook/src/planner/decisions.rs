@@ -1,7 +1,8 @@
 //! What the operator decides by answering a gate, and its digest for answers files.
 //!
-//! Invariant: a digest covers nodes, values, the site's own scripts, operations with their parameters, and the steps of shipped stages.
-//! Invariant: it covers no shell text of the catalogue or of a shipped playbook, no default of the program, and no title.
+//! Invariant: a digest covers nodes, values, the site's own scripts, operations with their parameters, and the changes of shipped stages.
+//! Invariant: it covers no check of a shipped stage, no shell text of the catalogue or of a shipped playbook, no default of the program,
+//! and no title. Only the plans of an archived release cover these checks, as that release did.
 //! Invariant: what is noted here, and its form, is the same in every version. Only a key that is set may add something.
 //!
 //! Which values a shipped script reads depends on its text. So a stage with such a script covers all that the site can give it: every
@@ -41,6 +42,8 @@ pub(super) struct Decisions {
     shipped: BTreeSet<String>,
     /// A shipped script reads `$from` or `$to`.
     reads_roles: bool,
+    /// The stage is a shipped one, so a release may add, remove or correct its checks.
+    omits_checks: bool,
     /// Of a stage: the decisions about its changes, and the revisions of what they run.
     about_changes: Vec<String>,
     /// Of a plan: its stages with a gate or a change.
@@ -227,11 +230,22 @@ fn keys(step: &Step, is_own: bool) -> BTreeMap<&'static str, Json> {
 
 /// The revision of a part of a shipped playbook, if it has one.
 fn revision(file: &ShippedFile, part: &str) -> Option<Json> {
-    let numbers = file.revisions.iter().filter(|(of, _)| of == part).map(|(_, number)| number);
-    numbers.max().map(|number| json!(["revision", file.name, part, number]))
+    file.revision(part).map(|number| json!(["revision", file.name, part, number]))
+}
+
+/// The command of a change and that of its undo, without the checks around them.
+fn changing_commands(step: &plan::Step) -> impl Iterator<Item = &ShellCommand> {
+    let run = if let plan::StepKind::Change(change) = &step.what { Some(&change.run) } else { None };
+    let undo = if let Some(plan::Undo::Run(undo)) = step.undo() { Some(undo) } else { None };
+    run.into_iter().chain(undo)
 }
 
 impl Planner<'_> {
+    pub(super) fn begin_stage_decisions(&mut self, stage: &Stage) {
+        let omits_checks = self.pb.release.is_none() && self.pb.shipped_at(&stage.span).is_some();
+        self.out.stage_decisions = Decisions { omits_checks, ..Decisions::default() };
+    }
+
     /// Notes one instance of a step of the current stage.
     pub(super) fn note_step(
         &mut self,
@@ -245,6 +259,10 @@ impl Planner<'_> {
         let (is_own, has_new_undo) =
             (file.is_none(), file.and_then(|file| revision(file, &format!("{id}.undo"))).is_some());
         let (world, decided) = (&self.world, &mut self.out.stage_decisions);
+        let is_check = matches!(step.what, StepKind::Check(_));
+        if is_check && decided.omits_checks {
+            return;
+        }
         let first = decided.list.len();
         decided.note(Part::Steps, is_own, json!(["step", id, keys(step, is_own)]));
         if !items.is_empty() {
@@ -273,7 +291,7 @@ impl Planner<'_> {
                 }
             }
         });
-        if !matches!(step.what, StepKind::Check(_)) {
+        if !is_check {
             decided.count_as_change(first);
         }
     }
@@ -287,8 +305,11 @@ impl Planner<'_> {
         on: &StepLocation,
         cast: &RoleBindings,
     ) {
-        let mut decided = std::mem::take(&mut self.out.stage_decisions);
         let shipped = self.pb.shipped_at(&def.span);
+        if shipped.is_some() && self.out.stage_decisions.omits_checks {
+            return;
+        }
+        let mut decided = std::mem::take(&mut self.out.stage_decisions);
         if shipped.is_none() {
             decided.place(true, &location(on));
             self.world.unnoticed(|| decided.look(key, def, &Scope::new(&self.world, on.clone(), cast)));
@@ -342,14 +363,26 @@ impl Planner<'_> {
     ) -> String {
         let mut decided = std::mem::take(&mut self.out.stage_decisions);
         let shipped = written.and_then(|(_, stage)| self.pb.shipped_at(&stage.span));
-        for step in &stage.steps {
+        let omits_checks = decided.omits_checks;
+        let covered = || stage.steps.iter().filter(move |step| step.is_change() || !omits_checks);
+        for step in covered() {
             let first = decided.list.len();
-            step.for_commands(|command| self.note_command(&mut decided, command, shipped));
+            let note = |command| self.note_command(&mut decided, command, shipped);
+            if omits_checks {
+                changing_commands(step).for_each(note);
+            } else {
+                step.for_commands(note);
+            }
             if step.is_change() {
                 decided.count_as_change(first);
             }
         }
-        for step in stage.steps.iter().filter(|step| step.if_reachable) {
+        // A shipped check may call a function that the site has replaced, and that one may call the site's other functions.
+        if omits_checks && self.pb.left_out.iter().any(|name| self.is_own_function(name)) {
+            let own = self.pb.functions.iter().filter(|(name, _)| self.pb.shipped_at(&name.span).is_none());
+            decided.functions.extend(own.map(|(name, _)| name.value.clone()));
+        }
+        for step in covered().filter(|step| step.if_reachable) {
             decided.note(Part::Steps, shipped.is_none(), json!(["if reachable", step.id]));
         }
         if let Some((file, (procedure, stage))) = shipped.zip(written) {
@@ -391,7 +424,8 @@ impl Planner<'_> {
         let mut parts = BTreeSet::from(["*".to_string()]);
         for step in stage.steps.iter().filter(|step| step.is_change()) {
             decisions.push(json!([step.instance, step.if_reachable, cast.target]).to_string());
-            step.for_commands(|command| parts.extend(command.functions.iter().map(|name| format!("functions.{name}"))));
+            let called = changing_commands(step).flat_map(|command| &command.functions);
+            parts.extend(called.map(|name| format!("functions.{name}")));
         }
         let revisions =
             self.pb.shipped.iter().flat_map(|file| &file.revisions).filter(|(part, _)| parts.contains(part));

@@ -6,6 +6,7 @@
 //! Everything that can be known before the first command is decided and checked here, and all problems are reported together.
 
 mod actions;
+mod added_stages;
 mod captures;
 mod compile;
 mod context;
@@ -42,6 +43,7 @@ pub use origins::{Call, Origins};
 pub use scope::{Binding, StepLocation};
 pub(crate) use template::{TemplatePart, parse_template};
 
+use crate::compat::Release;
 use crate::playbook::{MOST, Playbook};
 use crate::site::Site;
 use hawiz_core::plan::{self, Plan, Procedure};
@@ -71,6 +73,8 @@ pub struct PlanRequest {
     pub sources: Vec<plan::SourceFile>,
     /// The result of [`identify`].
     pub identity: Option<plan::Identity>,
+    /// The gates that the answers file names, if it names any. A stage that was added after 143d372f needs one of them.
+    pub known_gates: Option<Vec<String>>,
     /// For a plan that is neither run nor compared with answers. A digest reads each list of nodes once for each command that has it.
     pub without_digests: bool,
 }
@@ -149,26 +153,35 @@ fn plan_once(
     problems: &mut Problems,
 ) -> Option<(Plan, Decisions)> {
     let before = problems.list.len();
-    let mut r = Planner {
-        pb,
-        site,
-        req,
-        files,
-        problems,
-        world: PlanContext::default(),
-        scripts: Vec::new(),
-        checking: None,
-        out: PlanExtras::default(),
+    let mut attempt = |left_out_stages: Vec<String>| {
+        let mut r = Planner {
+            pb,
+            site,
+            req,
+            files,
+            problems,
+            world: PlanContext::default(),
+            scripts: Vec::new(),
+            checking: None,
+            out: PlanExtras { left_out_stages, ..PlanExtras::default() },
+        };
+        r.world.origins = origins.clone();
+        r.world.identity = req.identity.clone().unwrap_or_default();
+        let plan = r.plan();
+        r.missed(before);
+        plan.map(|plan| (plan, r.out))
     };
-    r.world.origins = origins;
-    r.world.identity = req.identity.clone().unwrap_or_default();
-    let plan = r.plan();
-    r.missed(before);
+    let mut made = attempt(Vec::new());
+    // Only the whole plan shows which stages need each other.
+    let unneeded = made.as_ref().map(|(plan, out)| added_stages::unneeded(&plan.stages, &out.newer_stages));
+    if let Some(unneeded) = unneeded.filter(|ids| !ids.is_empty()) {
+        made = attempt(unneeded);
+    }
     // A mistake in a step is found once for each of its nodes.
     let mut seen = HashSet::new();
-    let met = r.problems.list.split_off(before);
-    r.problems.list.extend(met.into_iter().filter(|p| seen.insert(p.clone())));
-    if r.problems.list.len() > before { None } else { plan.map(|plan| (plan, r.out.plan_decisions)) }
+    let met = problems.list.split_off(before);
+    problems.list.extend(met.into_iter().filter(|p| seen.insert(p.clone())));
+    if problems.list.len() > before { None } else { made.map(|(plan, out)| (plan, out.plan_decisions)) }
 }
 
 /// Parts of the plan that are collected while its steps are compiled.
@@ -197,6 +210,10 @@ struct PlanExtras {
     copy: Option<copy::CopySource>,
     /// Ids of the stages with a `done`, and its place.
     dones: Vec<(String, std::ops::Range<usize>)>,
+    /// Ids of the stages that are newer than the answers file.
+    newer_stages: Vec<String>,
+    /// Those of them that are not planned; see [`added_stages`].
+    left_out_stages: Vec<String>,
     /// How many steps were made; see [`Planner::room`].
     steps: usize,
     /// What the operator decided about the current stage, and about all stages before it.
@@ -268,6 +285,11 @@ impl Planner<'_> {
         p.file = self.files.site;
         self.problems.push(p);
         self.problems.list.last_mut().expect("a problem was just pushed")
+    }
+
+    /// Whether the plan must lack what the planner has added to plans since that release.
+    fn plans_as_c092caba(&self) -> bool {
+        self.pb.release == Some(Release::OfC092caba)
     }
 
     /// Whether the plan has room for more steps. Reports the limit once.
@@ -440,6 +462,7 @@ impl Planner<'_> {
             rto,
             rpo,
             drill: None,
+            left_out_stages: std::mem::take(&mut self.out.left_out_stages),
             digest: String::new(),
             decisions: String::new(),
         };

@@ -65,24 +65,9 @@ impl Planner<'_> {
     /// Checks that no later stage needs a capture of a stage with `done`. If `done` is true, the stage is skipped and captures
     /// nothing. Stages with the same `done` are skipped too, so they may need it.
     pub(super) fn check_captures_available(&mut self, stages: &[plan::Stage]) {
-        let tells = |stage: &plan::Stage, key: &str| {
-            stage.steps.iter().any(|s| {
-                let role =
-                    matches!(&s.what, plan::StepKind::Check(c) if c.role.as_ref().is_some_and(|r| refers_to(key, r)));
-                role || s.capture.iter().any(|(_, told)| refers_to(key, told))
-            })
-        };
         for (n, stage) in stages.iter().enumerate().filter(|(_, s)| s.done.is_some()) {
             let alike = |s: &&plan::Stage| (&s.done, &s.when_on) == (&stage.done, &stage.when_on);
-            let needs = |s: &plan::Stage| {
-                let mut keys: Vec<String> = Vec::new();
-                s.for_commands(|c| keys.extend(c.wants.iter().map(|w| w.key.clone())));
-                keys.extend(s.steps.iter().filter_map(|s| match &s.place {
-                    plan::Location::Role(key) => Some(key.clone()),
-                    _ => None,
-                }));
-                keys.into_iter().find(|key| tells(stage, key) && !stages[..n].iter().any(|s| tells(s, key)))
-            };
+            let needs = |later: &plan::Stage| value_needed_from(stage, &stages[..n], later);
             let Some((later, key)) =
                 stages[n + 1..].iter().filter(|s| !alike(s)).find_map(|s| Some((s.id.clone(), needs(s)?)))
             else {
@@ -138,6 +123,24 @@ impl Planner<'_> {
             }
         }
     }
+}
+
+/// The key of a captured value or a role that `later` uses, and that `stage` finds but no `earlier` stage.
+pub(super) fn value_needed_from(stage: &plan::Stage, earlier: &[plan::Stage], later: &plan::Stage) -> Option<String> {
+    let tells = |stage: &plan::Stage, key: &str| {
+        stage.steps.iter().any(|s| {
+            let role =
+                matches!(&s.what, plan::StepKind::Check(c) if c.role.as_ref().is_some_and(|r| refers_to(key, r)));
+            role || s.capture.iter().any(|(_, told)| refers_to(key, told))
+        })
+    };
+    let mut keys: Vec<String> = Vec::new();
+    later.for_commands(|c| keys.extend(c.wants.iter().map(|w| w.key.clone())));
+    keys.extend(later.steps.iter().filter_map(|s| match &s.place {
+        plan::Location::Role(key) => Some(key.clone()),
+        _ => None,
+    }));
+    keys.into_iter().find(|key| tells(stage, key) && !earlier.iter().any(|s| tells(s, key)))
 }
 
 /// Whether the key of a run-time value ([`hawiz_core::shell::RuntimeVar`]) contains this capture or role.

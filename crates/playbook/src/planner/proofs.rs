@@ -56,7 +56,7 @@ impl Planner<'_> {
     ) -> Option<[plan::Proof; 2]> {
         let pb = self.pb;
         let target = target.filter(|_| {
-            self.req.procedure == Procedure::Clone && pb.has_shipped(Procedure::Clone) && pb.library.is_none()
+            self.req.procedure == Procedure::Clone && pb.has_shipped(Procedure::Clone) && !self.plans_as_c092caba()
         })?;
         let checks = [
             ("inactive", pb.procedure(Procedure::Inactive)?),

@@ -80,9 +80,12 @@ impl Planner<'_> {
 
     fn stage(&mut self, proc: &str, stage: &Stage, cast: &RoleBindings) -> Option<plan::Stage> {
         let id = format!("{}{proc}/{}", cast.prefix, stage.ident().unwrap_or_default());
+        if self.out.left_out_stages.contains(&id) {
+            return None;
+        }
         let title = stage.stage.as_ref().map(|t| t.value.clone()).unwrap_or_default();
         let mut steps = Vec::new();
-        self.out.stage_decisions = Default::default();
+        self.begin_stage_decisions(stage);
         // The lag is asked for only by name, because it may take a while.
         let is_by_name = self.req.procedure == Procedure::Standby;
         let needs_lag = !is_by_name && stage.steps.iter().any(|step| step.lag) && self.has_only_lag();
@@ -145,6 +148,9 @@ impl Planner<'_> {
         };
         if !self.req.without_digests {
             made.decisions = self.close_stage_decisions(Some((proc, stage)), &made, cast);
+        }
+        if self.is_newer_than_answers(proc, stage, &made) {
+            self.out.newer_stages.push(made.id.clone());
         }
         Some(made)
     }

@@ -98,6 +98,8 @@ pub struct Playbook {
     pub left_out: Vec<String>,
     /// Takes the place of the shell library of the catalogue: see [`crate::compat`].
     pub library: Option<std::sync::Arc<hawiz_core::catalog::Library>>,
+    /// The release from whose archive the shipped files are. The planner then makes the plans and digests of that release.
+    pub release: Option<crate::compat::Release>,
 }
 
 /// A shipped playbook that is used or included by its name.
@@ -106,7 +108,7 @@ pub struct ShippedFile {
     pub name: String,
     pub places: Range<usize>,
     /// The parts that do something else than in an earlier release, and how often that has happened: `PROC/STAGE`,
-    /// `functions.NAME`, or `*` for all.
+    /// `functions.NAME`, or `*` for all. `playbooks/revisions.txt` describes the further forms.
     pub revisions: Vec<(String, u32)>,
 }
 
@@ -119,6 +121,11 @@ impl ShippedFile {
             Some((words.next()?.to_string(), words.next()?.parse().ok()?))
         };
         list.lines().filter_map(revision).collect()
+    }
+
+    /// The highest number that the list has for this part.
+    pub fn revision(&self, part: &str) -> Option<u32> {
+        self.revisions.iter().filter(|(of, _)| of == part).map(|(_, number)| *number).max()
     }
 }
 

@@ -89,6 +89,7 @@ pub(crate) fn playbook(mut raw: RawPlaybook, descriptions: super::OrderedTable<S
         shipped: Vec::new(),
         left_out: Vec::new(),
         library: None,
+        release: None,
     };
     references::check_references(&playbook, r);
     playbook

@@ -107,6 +107,14 @@ pub struct AnswersFile {
     pub valid: Vec<(String, String)>,
 }
 
+impl AnswersFile {
+    /// The ids of the gates that it names. `None` if it has neither a gate nor a digest.
+    pub fn known_gates(&self) -> Option<Vec<String>> {
+        let ids = Vec::from_iter(self.gates.iter().chain(&self.digests).map(|(id, _)| id.value.clone()));
+        (self.plan.is_some() || !ids.is_empty()).then_some(ids)
+    }
+}
+
 /// Agents without `status`. They cannot prove that a node is off.
 const MUTE: [&str; 5] = ["fence_ack_manual", "fence_heuristics_ping", "fence_kdump", "fence_ovh", "fence_rcd_serial"];
 /// Agents that cut a node off from its storage or network and leave its power on.

@@ -32,14 +32,12 @@ impl Playbook {
 /// A new default must not bring a stage into a runbook that has no answer for it, nor into a playbook that replaces a stage of
 /// that procedure.
 pub fn kept_defaults(playbook: &Playbook, site: &Site, answers: &AnswersFile) -> Vec<(String, Value)> {
+    let known_gates = answers.known_gates();
     let is_kept = |former: &FormerDefault| {
-        let lacks_gate = |file: &AnswersFile| {
-            let ids = Vec::from_iter(file.gates.iter().chain(&file.digests).map(|(id, _)| id.as_str()));
-            (file.plan.is_some() || !ids.is_empty()) && !ids.contains(&former.new_stage)
-        };
+        let lacks_gate = known_gates.as_ref().is_some_and(|ids| ids.iter().all(|id| id != former.new_stage));
         let procedure = former.new_stage.split_inclusive('/').next().unwrap_or_default();
         site.inputs.iter().all(|(name, _)| name.value != former.input)
-            && (lacks_gate(answers) || playbook.left_out.iter().any(|id| id.starts_with(procedure)))
+            && (lacks_gate || playbook.left_out.iter().any(|id| id.starts_with(procedure)))
     };
     playbook.former_defaults().filter(is_kept).map(|former| (former.input.into(), former.value.into())).collect()
 }
