@@ -171,8 +171,8 @@ def released_pair(playbook: str, release: str) -> Iterator[Pair]:
     with booted(KINDS[playbook].world) as run:
         hosts = Pair(run, playbook, build.stdout.strip())
         assert not Path(HAWIZ).samefile(hosts.old.program[0]), "the release is the build under test"
-        # c092caba has the version number of the builds that follow it.
-        if release != "c092caba":
+        # The later releases have the version number of the builds that follow them.
+        if release == "f96a6bc":
             assert hosts.old.hawiz("--version") != hosts.hawiz("--version"), "both builds have the same version"
         if hosts.kind.world == "postgres":
             hosts.power("db3", "off")

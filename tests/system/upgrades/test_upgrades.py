@@ -18,3 +18,8 @@ def test_from_f96a6bc(script: Script, case: str) -> None:
 @cases(pairs("c092caba", "service", "postgres", "xcat", "application"))
 def test_from_c092caba(script: Script, case: str) -> None:
     script.play(case)
+
+
+@cases(pairs("143d372f", "service", "postgres", "xcat", "application"))
+def test_from_143d372f(script: Script, case: str) -> None:
+    script.play(case)
