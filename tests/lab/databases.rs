@@ -26,11 +26,6 @@ macro_rules! tests {
         mod $module {
             use super::*;
             #[test]
-            fn a_primary_hands_over_loses_its_power_and_comes_back_as_a_standby() {
-                hand_over_and_return(Database::$database);
-            }
-            #[test]
-            #[ignore = "takes long"]
             fn a_primary_starts_again_only_if_all_peers_agree() {
                 boot_guard(Database::$database);
             }
@@ -57,18 +52,6 @@ tests!(postgres: Postgres, mariadb: Mariadb, valkey: Valkey);
 /// The hosts for a campaign, and its number of rounds.
 fn campaign_hosts(database: Database, test: &str, rounds: u32) -> Option<(Lab, u32)> {
     Some((database.hosts(test)?, std::env::var("HAWIZ_RUNS").ok().and_then(|n| n.parse().ok()).unwrap_or(rounds)))
-}
-
-fn hand_over_and_return(database: Database) {
-    let Some(lab) = database.hosts("a_primary_hands_over") else { return };
-    let mut cluster = Cluster::new(&lab, database, &NODES[..2], NodeAccess::Via);
-    cluster.planned("db1", "db2");
-    lab.on("db2", &format!("systemctl restart {}", database.unit()));
-    cluster.guard_says("db2", "may start");
-    database.await_standby(&lab, "db1");
-    cluster.is_whole("db2");
-    cluster.unplanned("db2", &["db1"]);
-    cluster.back("db2", "db1");
 }
 
 fn boot_guard(database: Database) {
@@ -105,6 +88,17 @@ fn boot_guard(database: Database) {
     }
     lab.cable(primary, "up");
     cluster.has_every_row(primary);
+
+    // With all peers in reach, the guard names the primary.
+    lab.power("db1", "off");
+    cluster.back("db1", primary);
+
+    // A primary that a planned failover has made may start again.
+    cluster.planned(primary, "db1");
+    lab.on("db1", &format!("systemctl restart {}", database.unit()));
+    cluster.guard_says("db1", "may start");
+    NODES[1..].iter().for_each(|node| database.await_standby(&lab, node));
+    cluster.is_whole("db1");
 }
 
 fn fault_at_each_step(database: Database) {

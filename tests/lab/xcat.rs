@@ -1,4 +1,4 @@
-//! Two booted systemd hosts, a real database, a real address: activate, hand over, interrupt, resume, roll back.
+//! Two booted systemd hosts, a real database, a real address: activate, interrupt, resume, roll back.
 //!
 //! Stubs on PATH only confirm the assumptions of their author. Here `systemctl` is systemd's, the
 //! database is PostgreSQL, the address is on an interface, and the power can be cut in the middle
@@ -17,47 +17,6 @@ mod ssh;
 use crate::hosts::{HawizOutput, Lab, Person, script, text};
 use std::path::Path;
 use std::process::Command;
-
-#[test]
-fn an_active_node_hands_over_to_the_other_one() {
-    let Some(lab) = Lab::new("an_active_node_hands_over_to_the_other_one") else { return };
-    lab.nobody();
-    lab.say(&["activate", "--on", "xcatmn1", "--dryrun"]).exits_with(0);
-    lab.nobody();
-    lab.say(&["activate", "--on", "xcatmn1", "--yes", "--set", "console=conserver"]).exits_with(0);
-    lab.is_active("xcatmn1");
-    assert_eq!(lab.on("xcatmn1", "systemctl is-active conserver; cat /etc/conserver.cf"), "active\nmaster xcatmn1");
-    lab.is_inactive("xcatmn2");
-    lab.only("xcatmn1");
-
-    // A second active node is refused, and nothing is touched.
-    lab.say(&["activate", "--on", "xcatmn2", "--yes"]).exits_with(4).prints("xcatmn1");
-    lab.is_inactive("xcatmn2");
-    lab.only("xcatmn1");
-
-    lab.on("xcatmn1", "/opt/xcat/sbin/tab \"INSERT INTO site VALUES ('written', 'on xcatmn1')\"");
-    lab.say(&["deactivate", "--on", "xcatmn1", "--yes"]).exits_with(0);
-    lab.is_inactive("xcatmn1");
-    assert_eq!(lab.on("xcatmn1", "hostname"), "mn70");
-    lab.nobody();
-
-    lab.say(&["activate", "--on", "xcatmn2", "--yes"]).exits_with(0);
-    lab.is_active("xcatmn2");
-    lab.only("xcatmn2");
-    assert_eq!(lab.on("xcatmn2", "/opt/xcat/sbin/tab \"SELECT value FROM site WHERE key = 'written'\""), "on xcatmn1");
-    assert_eq!(
-        lab.on("xcatmn2", "/opt/xcat/bin/lsdef -t network -i mgtifname -c"),
-        "10_0_0_0-255_0_0_0: mgtifname=eth0:0"
-    );
-    assert_eq!(lab.on("xcatmn2", "systemctl is-active conserver"), "active", "as xcatmn1 had noted");
-    lab.is_inactive("xcatmn1");
-
-    lab.say(&["deactivate", "--on", "xcatmn2", "--yes"]).exits_with(0);
-    lab.is_inactive("xcatmn2");
-    assert_eq!(lab.on("xcatmn2", "hostname"), "xcatmn2");
-    assert_eq!(lab.on("xcatmn2", "ip -o -4 addr show dev eth0").lines().count(), 1);
-    lab.nobody();
-}
 
 #[test]
 #[ignore = "makes two failovers"]
@@ -93,8 +52,11 @@ fn a_fault_at_each_step() {
 #[test]
 fn killed_in_the_middle_of_a_start_it_is_resumed_and_starts_nothing_twice() {
     let Some(lab) = Lab::new("killed_in_the_middle_of_a_start_it_is_resumed_and_starts_nothing_twice") else { return };
+    lab.say(&["activate", "--on", "xcatmn1", "--dryrun"]).exits_with(0);
+    lab.nobody();
     lab.slow("xcatmn1", 4);
-    let mut hawiz = lab.start_during(&["activate", "--on", "xcatmn1", "--yes"], "xcatmn1", "xcatd");
+    let activate = ["activate", "--on", "xcatmn1", "--yes", "--set", "console=conserver"];
+    let mut hawiz = lab.start_during(&activate, "xcatmn1", "xcatd");
     hawiz.kill().expect("SIGKILL");
     hawiz.wait().expect("a child of ours");
     // The step goes on without it, and the lock says whose it is.
@@ -107,6 +69,20 @@ fn killed_in_the_middle_of_a_start_it_is_resumed_and_starts_nothing_twice() {
     lab.only("xcatmn1");
     let locks = "ls -d /var/lib/hawiz/lock 2>/dev/null || echo free";
     assert_eq!((lab.on("xcatmn1", locks), lab.on("xcatmn2", locks)), ("free".into(), "free".into()));
+    assert_eq!(lab.on("xcatmn1", "systemctl is-active conserver; cat /etc/conserver.cf"), "active\nmaster xcatmn1");
+
+    // The other node finds what the resumed run has noted, and each node gets its own name back.
+    lab.say(&["deactivate", "--on", "xcatmn1", "--yes"]).exits_with(0);
+    assert_eq!(lab.on("xcatmn1", "hostname"), "mn70");
+    lab.say(&["activate", "--on", "xcatmn2", "--yes"]).exits_with(0);
+    let networks = lab.on("xcatmn2", "/opt/xcat/bin/lsdef -t network -i mgtifname -c");
+    assert_eq!(networks, "10_0_0_0-255_0_0_0: mgtifname=eth0:0");
+    assert_eq!(lab.on("xcatmn2", "systemctl is-active conserver"), "active");
+    lab.say(&["deactivate", "--on", "xcatmn2", "--yes"]).exits_with(0);
+    lab.is_inactive("xcatmn2");
+    assert_eq!(lab.on("xcatmn2", "hostname"), "xcatmn2");
+    assert_eq!(lab.on("xcatmn2", "ip -o -4 addr show dev eth0").lines().count(), 1);
+    lab.nobody();
 }
 
 #[test]

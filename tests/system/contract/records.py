@@ -11,7 +11,7 @@ from typing import Any
 Json = dict[str, Any]
 Words = tuple[str, ...]
 
-INTERNAL, USAGE, DECLINED, NOT_READY, STOPPED, DEGRADED, ROLLED_BACK = 1, 2, 3, 4, 6, 8, 9
+INTERNAL, USAGE, DECLINED, NOT_READY, STOPPED, UNKNOWN, DEGRADED, ROLLED_BACK = 1, 2, 3, 4, 6, 7, 8, 9
 INTENTS = ("step-intent", "undo-intent")
 # A command stands in backquotes, or ends a clause after a colon or an indentation. One word in backquotes is a name.
 COMMAND = re.compile(r"`hawiz ([^` ]+ [^`]+)`|(?:: +|^ +)hawiz ([^`:\n]+?)(?= *[#;,()]|\.\s|\.?$)", re.MULTILINE)

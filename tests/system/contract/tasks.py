@@ -6,9 +6,9 @@ from pathlib import Path
 from tests.system.contract import rules
 from tests.system.contract.console import subcommands
 from tests.system.contract.hosts import within
-from tests.system.contract.records import DECLINED, USAGE, Json, commands_in
+from tests.system.contract.records import DECLINED, UNKNOWN, USAGE, Json, commands_in
 from tests.system.contract.recovery import boot, follow_recommendations, recover
-from tests.system.contract.states import Fault
+from tests.system.contract.states import Fault, State
 from tests.system.contract.trial import Trial
 from tests.system.contract.wizard import CHECK_AGAIN, LEAVE, MORE, Wizard, wizard
 
@@ -21,6 +21,9 @@ def incident(trial: Trial) -> None:
         trial.judge(rules.healthy_site(status))
         trial.judge(rules.healthy_site(trial.read("check", "failover", "--strict")))
     with wizard(trial.console) as menus:
+        if trial.state == State(2, standby=Fault.OFF) and trial.subject.playbook in ("service", "postgres", "xcat"):
+            assert is_served and status.code == UNKNOWN
+            assert f"Manual action needed: bring {trial.roles[1]} back" in " ".join(menus.text.split())
         try_entries(trial, menus, wants_all=False)
         recover(trial, menus)
     if 0 in (status.code, dry.code):

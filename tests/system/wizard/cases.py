@@ -47,12 +47,6 @@ def the_cable_of_the_active_node_is_pulled(hosts: Site) -> None:
     hosts.is_healthy()
 
 
-def the_active_node_is_rebooted(hosts: Site) -> None:
-    hosts.reboot(hosts.active)
-    wizard(hosts)
-    hosts.is_healthy()
-
-
 def both_nodes_are_rebooted(hosts: Site) -> None:
     hosts.reboot(hosts.active, hosts.standby)
     wizard(hosts)
@@ -83,15 +77,6 @@ def a_fault_just_after_a_boot_may_not_last(hosts: Site) -> None:
 def the_disk_of_the_active_node_is_full(hosts: Site) -> None:
     with hosts.full_disk():
         wizard(hosts, 4, ("Manual action needed: correct this:", "is full"))
-    hosts.is_healthy()
-
-
-def the_standby_is_dead_and_returns(hosts: Site) -> None:
-    hosts.power(hosts.standby, "off")
-    wizard(hosts, 7, (f"Manual action needed: bring {hosts.standby} back",))
-    assert hosts.serves()
-    hosts.reboot(hosts.standby)
-    wizard(hosts)
     hosts.is_healthy()
 
 
@@ -237,11 +222,9 @@ STORY = Story(
         a_lock_is_stale,
         enter_alone_changes_nothing,
         the_active_node_is_off_and_returns,
-        the_active_node_is_rebooted,
         both_nodes_are_rebooted,
         the_disk_of_the_active_node_is_full,
         the_cable_of_the_active_node_is_pulled,
-        the_standby_is_dead_and_returns,
         the_active_node_is_off_without_a_fence_device,
         a_colleague_continues_a_run,
         *OWN_CASES.get(sys.argv[1], []),
