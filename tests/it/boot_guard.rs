@@ -46,7 +46,7 @@ fn undo(r: &Recipe) -> String {
 
 fn shells() -> Vec<&'static [&'static str]> {
     let all: [&[&str]; 4] = [&["dash"], &["bash", "--posix"], &["busybox", "sh"], &["mksh"]];
-    // The others are for `sh tests/run all`.
+    // The others are for `sh tests/run long`.
     let count = if testkit::all_wanted() { all.len() } else { 2 };
     all.into_iter().take(count).filter(|argv| Command::new(argv[0]).args(["-c", "true"]).output().is_ok()).collect()
 }

@@ -70,7 +70,7 @@ fn guard(r: &Recipe) -> String {
 
 fn shells() -> Vec<&'static [&'static str]> {
     let all: [&[&str]; 4] = [&["dash"], &["bash"], &["busybox", "sh"], &["mksh"]];
-    // The others are for `sh tests/run all`.
+    // The others are for `sh tests/run long`.
     let count = if testkit::all_wanted() { all.len() } else { 2 };
     all.into_iter()
         .take(count)

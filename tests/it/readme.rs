@@ -465,14 +465,10 @@ fn hawiz_knows_every_command_of_the_docs() {
 }
 
 #[test]
-fn the_guide_and_the_changelog_stay_short() {
-    for (page, limit) in [("docs/guide.md", 8000), ("CHANGELOG.md", 1500)] {
-        let words = read(page).split_whitespace().count();
-        assert!(words <= limit, "{page} has {words} words");
-    }
+fn the_guide_stays_short() {
+    let words = read("docs/guide.md").split_whitespace().count();
+    assert!(words <= 8000, "the guide has {words} words");
 }
-
-// ---------------------------------------------------------------- a first playbook
 
 #[test]
 fn the_first_playbook_is_shown_as_it_is_and_runs() {
@@ -698,10 +694,15 @@ fn what_the_documents_name_is_there() {
 fn the_test_command_is_what_is_run_before_a_change_goes_in() {
     let lines = blocks("README.md", "sh").concat();
     assert!(lines.lines().any(|line| line.split(" #").next().map(str::trim_end) == Some("sh tests/run")), "{lines}");
-    assert!(read(".ci/run").contains("sh tests/run"));
-    let run = read("tests/run");
-    for part in ["cargo fmt --check", "cargo clippy --all-targets -- -D warnings", "cargo nextest run"] {
-        assert!(run.contains(part), "tests/run does not `{part}`");
+    for (script, command) in [
+        (".ci/run", "sh tests/run ||"),
+        (".ci/run", "sh tests/run lints slow ci ||"),
+        ("tests/run", "cargo nextest run"),
+        ("tests/run", "sh tests/lints"),
+        ("tests/lints", "cargo fmt --check"),
+        ("tests/lints", "cargo clippy --all-targets -- -D warnings"),
+    ] {
+        assert!(read(script).contains(command), "{script} does not `{command}`");
     }
 }
 

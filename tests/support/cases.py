@@ -28,6 +28,8 @@ from tests.support.story import HAWIZ, ROOT
 
 Command = Sequence[str | Path]
 
+# Each search has another one.
+SEED = int(os.environ.get("HAWIZ_SEED", "1"))
 PYTHON = (sys.executable, "-B", "-u", "-m")
 # Another test may boot hosts in this process, which changes both. Downloads need the first network.
 # OpenSSH's default key exchange would take a tenth of the processor time. Benchmarks and trials by hand keep it.

@@ -1,6 +1,7 @@
-"""The filters of `tests/groups` and `tests/turns` fit the tests that pytest collects."""
+"""The filters of `tests/groups` fit the tests that exist, and each test has a command that runs it."""
 
 import os
+import re
 import subprocess
 import sys
 
@@ -11,26 +12,40 @@ def select(*question: str) -> str:
     return subprocess.check_output(["sh", ROOT / "tests/select", *question], text=True).strip()
 
 
+def rows(key: str) -> list[str]:
+    lines = (line.split(None, 2) for line in (ROOT / "tests/groups").read_text().splitlines())
+    return [line[2] for line in lines if line[1:2] == [key] and line[0] != "#"]
+
+
 def collected(*flags: str) -> list[str]:
     command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", *flags]
-    said = subprocess.check_output(command, cwd=ROOT, env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}, text=True)
-    return [line for line in said.splitlines() if "::" in line]
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}
+    ended = subprocess.run(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True, check=False)
+    # With 5, no test was selected.
+    assert ended.returncode in (0, 5), ended.stdout
+    return [line for line in ended.stdout.splitlines() if "::" in line]
 
 
 def test_only_tests_without_servers_are_quick() -> None:
     files = {test.partition("::")[0].rpartition("/")[2] for test in collected("-k", select("pytest", "quick"))}
-    assert files <= {"test_cases.py", "test_rules.py", "test_selection.py"}, "a new file needs a line in tests/groups"
+    quick = {"test_cases.py", "test_rules.py"}
+    assert files <= quick, "a new file needs a line in tests/groups"
 
 
-def test_the_turns_cover_each_quarter_of_the_rust_tests() -> None:
-    assert [select("quarter", f"abcdef{turn}9") for turn in "01234f"] == ["1", "2", "3", "4", "1", "4"]
+def test_each_test_outside_of_the_search_is_in_a_group() -> None:
+    groups = [name for name in select("names").split() if name != "search"]
+    assert not collected("-m", "not search", "-k", f"not ({select('pytest', 'quick', *groups)})")
 
 
-def test_each_turn_has_tests_of_its_own_and_none_of_the_contract() -> None:
-    rows = [line.split(None, 2) for line in (ROOT / "tests/turns").read_text().splitlines()]
-    parts = [part for row in rows if row[1:2] == ["pytest"] for part in row[2].split(" or ")]
-    tests = collected("-m", "not long")
-    assert not [part for part in parts if not any(part in test for test in tests)]
-    for test in tests:
-        # A test that the lines of two turns match would wait in both.
-        assert sum(part in test for part in parts) <= ("test_contract.py" not in test), test
+def test_each_filter_of_pytest_names_a_test() -> None:
+    tests = collected()
+    words = {word for row in rows("pytest") for word in row.split()} - {"and", "or", "in_ci", "in_all"}
+    assert not [word for word in words if not any(word in test for test in tests)]
+
+
+def test_each_filter_of_nextest_names_a_test() -> None:
+    command = ["cargo", "nextest", "list", "--run-ignored", "all", "--message-format", "oneline"]
+    tests = [line.split()[-1] for line in subprocess.check_output(command, cwd=ROOT, text=True).splitlines()]
+    text = " ".join(rows("tests"))
+    patterns = re.findall(r"test\(/(.*?)/\)", text) + [f"^{name}$" for name in re.findall(r"test\(=(.*?)\)", text)]
+    assert patterns and not [pattern for pattern in patterns if not any(re.search(pattern, test) for test in tests)]

@@ -20,5 +20,5 @@ pub use joined::shipped_text;
 pub use places::{program, project, scratch};
 pub use playbooks::{FRAGILE, copy_included, failover, one_node, parse_shipped, shipped_includes, step};
 pub use random::{Rng, rounds};
-pub use selection::{all_wanted, campaign, distinct_boundaries, every, sample, skip, skip_without};
+pub use selection::{all_wanted, campaign, distinct_boundaries, every, skip, skip_without};
 pub use waiting::{in_parallel, wait_for, wait_until};

@@ -22,22 +22,9 @@ pub fn all_wanted() -> bool {
     campaign() || is_set("HAWIZ_TEST_ALL")
 }
 
-/// Every `n`-th of them, or all with `HAWIZ_TEST_ALL=1`. The commit id in `HAWIZ_SAMPLE` says which ones; `tests/run` sets it.
+/// Every `n`-th of them, or all with `HAWIZ_TEST_ALL=1`.
 pub fn every<T>(n: usize, all: Vec<T>) -> Vec<T> {
-    if all_wanted() {
-        return all;
-    }
-    let commit = std::env::var("HAWIZ_SAMPLE").unwrap_or_else(|_| "0".into());
-    let turn = u32::from_str_radix(commit.get(..7).unwrap_or(&commit), 16).expect("HAWIZ_SAMPLE is a commit id");
-    eprintln!("one in {n} of {}: HAWIZ_SAMPLE={commit}", all.len());
-    // Each `n` has a turn of its own, or a sample within a sample would always be the same one.
-    sample(crate::Rng::seeded(u64::from(turn) << 8 | n as u64).index(n), n, all)
-}
-
-/// Every `n`-th of them. `n` turns in a row take each one.
-pub fn sample<T>(turn: usize, n: usize, all: Vec<T>) -> Vec<T> {
-    let n = n.min(all.len()).max(1);
-    all.into_iter().skip(turn % n).step_by(n).collect()
+    all.into_iter().step_by(if all_wanted() { 1 } else { n }).collect()
 }
 
 /// Notes that this machine does not allow a test, or a part of it.

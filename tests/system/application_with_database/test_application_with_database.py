@@ -3,7 +3,7 @@
 
 import pytest
 
-from tests.support.cases import Script, campaign, cases, in_python
+from tests.support.cases import SEED, Script, campaign, cases, in_python
 
 
 @cases(in_python("postgres", "application_with_database.cases album"))
@@ -35,9 +35,9 @@ def test_behind_haproxy(script: Script, case: str) -> None:
     script.play(case)
 
 
-@pytest.mark.long
+@pytest.mark.search
 def test_random_faults() -> None:
-    campaign("postgres", "application_with_database.campaign album 50")
+    campaign("postgres", f"application_with_database.campaign album 6 {SEED}")
 
 
 @pytest.mark.long

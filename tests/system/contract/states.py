@@ -63,6 +63,12 @@ class Case:
     state: State
     task: str = "incident"
 
+    @staticmethod
+    def parse(text: str) -> "Case":
+        size, history, faults, task = text.split("-")
+        pairs = [fault.split(".") for fault in faults.split("+") if fault != "healthy"]
+        return Case(State(int(size), history == "after", **{role: Fault(name) for role, name in pairs}), task)
+
     @property
     def needs_boot(self) -> bool:
         """Whether a node boots, or the boot guard is part of what is judged."""

@@ -1,7 +1,5 @@
 """Plays each case, and compares the rules that it breaks with the list of known failures. See `docs/contract.md`."""
 
-import os
-import random
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, redirect_stdout
@@ -11,7 +9,7 @@ import pytest
 
 from tests.support.needs import require_lab, require_programs
 from tests.system.contract import results
-from tests.system.contract.cases import SHIPPED, SUBJECTS, cases_of
+from tests.system.contract.cases import SUBJECTS, all_cases
 from tests.system.contract.hosts import call, machines
 from tests.system.contract.rules import Failure
 from tests.system.contract.sites import Site, site
@@ -55,29 +53,17 @@ def sites() -> Iterator[Sites]:
 
 
 def parameters() -> Iterator[object]:
-    everything = [
-        (name, case) for name in SUBJECTS for case in sorted(cases_of(name), key=lambda case: build_of(name, case))
-    ]
-    lists = {name: results.known_failures(name) for name in SUBJECTS}
-    # A second cluster of Pacemaker would take CI too long, and so would one more root file system.
-    in_ci = [name for name in SUBJECTS if SUBJECTS[name].world != "replicated"]
-    listed = [(name, case) for name in in_ci if SUBJECTS[name].world != "aws" for case in lists[name]]
-    in_turn = random.Random(os.environ.get("HAWIZ_SAMPLE", "0")).choice(listed)
-    for name, case in everything:
+    markers = all_cases()
+    for name, case in sorted(markers, key=lambda it: (list(SUBJECTS).index(it[0]), build_of(*it))):
         marks = [pytest.mark.xdist_group("-".join([name, *(str(int(part)) for part in build_of(name, case)[1:])]))]
-        if case.task == "core" and name in SHIPPED and name in in_ci:
-            marks.append(pytest.mark.core)
-        elif (name, str(case)) != in_turn:
-            marks.append(pytest.mark.long)
-        if str(case) not in lists[name]:
-            marks.append(pytest.mark.unlisted)
+        marks.append(getattr(pytest.mark, markers[name, case]))
         if SUBJECTS[name].world == "aws":
             marks.append(pytest.mark.pacemaker)
         yield pytest.param(name, case, id=f"{name}-{case}", marks=marks)
 
 
 def play(sites: Sites, subject: str, case: Case) -> set[Failure]:
-    transcript = results.result_file(subject, str(case), "log")
+    transcript = results.transcript_of(subject, str(case))
     try:
         with transcript.open("w") as file, redirect_stdout(file):
             trial = Trial(sites.get(build_of(subject, case)), case.state)
@@ -87,22 +73,21 @@ def play(sites: Sites, subject: str, case: Case) -> set[Failure]:
         print(transcript.read_text())
 
 
-@pytest.mark.timeout(1800)
+@pytest.mark.timeout(600)
 @pytest.mark.parametrize(("subject", "case"), list(parameters()))
 def test_contract(sites: Sites, subject: str, case: Case) -> None:
     require_lab(SUBJECTS[subject].world)
     require_programs("nft")
-    results.result_file(subject, str(case), "json").unlink(missing_ok=True)
     found = play(sites, subject, case)
-    results.store(subject, str(case), found)
-    if differences := results.differences(found, results.known_failures(subject).get(str(case), set())):
+    if differences := results.differences(found, results.known_failures().get(f"{subject}-{case}", set())):
         pytest.fail("\n".join(differences), pytrace=False)
     if found:
         pytest.xfail("; ".join(map(str, sorted(found))))
 
 
+@pytest.mark.in_all
 def test_provoked_faults_are_noticed(sites: Sites) -> None:
-    """The lists do not show that these checks can fail."""
+    """A case that passes does not show that these checks can fail."""
     require_lab("valkey")
     require_programs("nft")
     trial = Trial(sites.get(Build("own", 2, has_systemd=True, is_for_one_case=False)), State(2))

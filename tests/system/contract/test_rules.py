@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.story import ROOT
 from tests.system.contract import results, rules
-from tests.system.contract.cases import SHIPPED, SUBJECTS, cases_of
+from tests.system.contract.cases import SHIPPED, SUBJECTS, all_cases, listed_for
 from tests.system.contract.observer import is_true_of_two
 from tests.system.contract.records import Result, Run, commands_in, documents_in
 from tests.system.contract.rules import Failure, Observation
@@ -161,22 +161,29 @@ def test_more_pairs_begin_with_the_same_ones():
 
 def test_a_new_failure_and_a_listed_one_that_is_gone_both_fail():
     one, other = Failure(1, "one: kind"), Failure(5, "other")
-    listed = {"a": {one, other}, "b": {one}, "c": set()}
-    assert results.parse(results.render(listed)) == listed
+    listed = results.parse("rule 1: one: kind\n  a\n  b\n\nrule 5: other\n  a\n")
+    assert listed == {"a": {one, other}, "b": {one}}
     assert not results.differences({Failure(1, "one: kind", "evidence")}, listed["b"])
-    assert len(results.differences({one}, listed["a"])) == len(results.differences({one}, listed["c"])) == 1
+    assert len(results.differences({one}, listed["a"])) == len(results.differences({one}, set())) == 1
 
 
 def test_each_shipped_playbook_is_a_subject():
     assert {file.stem for file in ROOT.glob("playbooks/*.toml") if "." not in file.stem} == set(SHIPPED)
 
 
-@pytest.mark.parametrize("subject", SUBJECTS)
-def test_a_list_has_only_cases_that_exist(subject):
-    assert set(results.known_failures(subject)) <= set(map(str, SUBJECTS[subject].space.cases(subject, 10_000)))
+def test_the_id_of_a_case_is_read_back():
+    cases = Space(of_guard=[Fault.RENAMED]).cases("seed", 50)
+    assert [Case.parse(str(case)) for case in cases] == cases
 
 
-@pytest.mark.parametrize("subject", SUBJECTS)
-def test_each_case_is_listed(subject, monkeypatch):
-    monkeypatch.delenv("HAWIZ_PAIRS", raising=False)
-    assert set(map(str, cases_of(subject))) <= set(results.known_failures(subject))
+def test_a_listed_case_is_one_that_its_subject_can_be_in():
+    for subject, case in listed_for("ci") + listed_for("all"):
+        space = SUBJECTS[subject].space
+        assert case.state in {it.state for it in space.cases(subject, 10_000)}, f"{subject}-{case}"
+        assert case.task in (*space.tasks, "incident", "comeback"), f"{subject}-{case}"
+
+
+def test_each_known_failure_and_each_core_is_in_a_fixed_suite():
+    fixed = {f"{subject}-{case}" for (subject, case), marker in all_cases().items() if marker != "search"}
+    assert set(results.known_failures()) <= fixed, "add the case to cases_of_all.txt"
+    assert {f"{name}-{subject.space.core()}" for name, subject in SUBJECTS.items()} <= fixed

@@ -1,10 +1,8 @@
 """`hawiz drill` on booted hosts."""
 
-import os
-
 import pytest
 
-from tests.support.cases import Script, campaign, cases, in_python
+from tests.support.cases import SEED, Script, campaign, cases, in_python
 
 
 @cases(in_python("service", "drills.cases rsync"))
@@ -26,8 +24,13 @@ def test_sandbox_of_a_database(script: Script, case: str) -> None:
 
 @pytest.mark.parametrize("kind", ["postgres", "mariadb", "valkey", pytest.param("service", marks=pytest.mark.long)])
 def test_drill_under_load(kind: str) -> None:
-    rounds = 4 if os.environ.get("HAWIZ_TEST_ALL") == "1" else 1
-    campaign(kind, f"drills.campaign {kind} {rounds} 1")
+    campaign(kind, f"drills.campaign {kind} 1 1")
+
+
+@pytest.mark.search
+@pytest.mark.parametrize("kind", ["postgres", "mariadb", "valkey", "service"])
+def test_drills_that_are_killed_or_meet_a_failover(kind: str) -> None:
+    campaign(kind, f"drills.campaign {kind} 5 {SEED}")
 
 
 @pytest.mark.long

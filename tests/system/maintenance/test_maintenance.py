@@ -3,7 +3,7 @@
 
 import pytest
 
-from tests.support.cases import Script, campaign, cases, in_python
+from tests.support.cases import SEED, Script, campaign, cases, in_python
 from tests.support.needs import require_programs
 
 DATABASES = ["postgres", "mariadb", "valkey"]
@@ -54,10 +54,10 @@ def test_pair_of_a_public_how_to(world: str, name: str) -> None:
     campaign(world, f"maintenance.howtos {name}")
 
 
-@pytest.mark.long
+@pytest.mark.search
 @pytest.mark.parametrize("kind", ["service", "postgres"])
 def test_year_of_random_events(kind: str) -> None:
-    campaign(kind, f"maintenance.year {kind} 100")
+    campaign(kind, f"maintenance.year {kind} 12 {SEED}")
 
 
 @pytest.mark.long

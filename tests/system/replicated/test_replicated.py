@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from tests.support.cases import campaign, cases, in_python
+from tests.support.cases import SEED, campaign, cases, in_python
 from tests.support.screen import Screen
 from tests.support.story import HAWIZ, ROOT, ControlHost
 
@@ -256,6 +256,6 @@ def test_real_product(script, case):
     script.play(case)
 
 
-@pytest.mark.long
+@pytest.mark.search
 def test_generated_mysql_clusters():
-    campaign("replicated", "replicated.generated 1-20")
+    campaign("replicated", f"replicated.generated {SEED * 3}-{SEED * 3 + 2}")

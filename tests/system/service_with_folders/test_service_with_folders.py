@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cases import Script, campaign, cases, in_python, run
+from tests.support.cases import SEED, Script, campaign, cases, in_python, run
 from tests.support.needs import require_lab, require_namespaces, require_programs
 
 HERE = Path(__file__).parent
@@ -36,10 +36,10 @@ def test_drbd(trial: str) -> None:
     run(HERE / "drbd", *trial.split())
 
 
-@pytest.mark.long
+@pytest.mark.search
 @pytest.mark.parametrize("data", COPIES)
 def test_random_faults(data: str) -> None:
-    campaign("service", f"service_with_folders.campaign {data} 60")
+    campaign("service", f"service_with_folders.campaign {data} 8 {SEED}")
 
 
 @pytest.mark.long
