@@ -67,7 +67,12 @@ class Console:
     def read(self, *words: str, folder: Path | None = None) -> Result:
         """Runs a command without a terminal and without answers."""
         process = self.start((*words, "--output", "json"), folder)
-        output, errors = process.communicate()
+        try:
+            output, errors = process.communicate()
+        finally:
+            # A case that reaches its time limit must not leave hawiz running beside the next one.
+            process.kill()
+            process.wait()
         documents = documents_in(output)
         result = Result(words, process.returncode, errors if documents else output + errors, documents)
         log(f"hawiz {' '.join(words)}: exit {result.code}\n{result.text if result.code else ''}".strip())
