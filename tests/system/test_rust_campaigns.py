@@ -6,7 +6,7 @@ from tests.support.cases import SEED, run
 from tests.support.needs import require_lab
 
 DATABASES = ["postgres", "mariadb", "valkey"]
-# The simulator takes a range of seeds, none of which a fixed suite has.
+# The simulator takes a range of seeds. The fixed suite plays those below 3000.
 SEEDS = f"HAWIZ_SEEDS={SEED * 5000}..{SEED * 5000 + 5000}"
 
 
