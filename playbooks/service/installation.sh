@@ -3,7 +3,7 @@
 # Prints the ids of its processes. Without units, those are the processes that listen on its port.
 _sv_own_processes() {
   # shellcheck disable=SC2046,SC2086
-  _sv_processes $units $(_sv_behind_sockets)
+  _sv_processes $units $(_sv_behind_sockets) || return
   [ -z "$units" ] && [ -n "$port" ] && [ "$manager" != compose ] || return 0
   for sv_pid in $(_sv_listeners -tn "sport = :$port"); do
     # The engine holds the port for a container, and the paths of a container's own process are not those of the node.

@@ -138,7 +138,10 @@ _sv_job_processes() { grep -lszxF "HAWIZ_JOB=$name" /proc/[0-9]*/environ | cut -
 
 # _sv_no_job_runs
 # shellcheck disable=SC2046
-_sv_no_job_runs() { [ -z "$(_sv_job_processes; _sv_processes $(_sv_job_services))" ]; }
+_sv_no_job_runs() {
+  sv_pids=$(_sv_job_processes; _sv_processes $(_sv_job_services)) || return 126
+  [ -z "$sv_pids" ]
+}
 
 # _sv_stop_jobs: they would write after the last copy.
 _sv_stop_jobs() {

@@ -1,9 +1,11 @@
 # What the running processes of a service use. `hawiz init` has these functions too.
 
-# _sv_processes UNIT...: prints the ids of their processes.
+# _sv_processes UNIT...: prints the ids of their processes. Fails if systemd does not tell.
 _sv_processes() {
   [ $# != 0 ] || return 0
-  systemctl show -p ControlGroup "$@" 2>/dev/null | sed -n 's|^ControlGroup=\(/..*\)|\1|p' | while IFS= read -r sv_group; do
+  sv_groups=$(systemctl show -p ControlGroup "$@" 2>/dev/null) || sv_groups=
+  [ -n "$sv_groups" ] || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
+  printf '%s\n' "$sv_groups" | sed -n 's|^ControlGroup=\(/..*\)|\1|p' | while IFS= read -r sv_group; do
     find "/sys/fs/cgroup$sv_group" "/sys/fs/cgroup/systemd$sv_group" -name cgroup.procs -exec cat {} + 2>/dev/null || :
   done | sort -u
 }

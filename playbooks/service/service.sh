@@ -27,8 +27,10 @@ _sv_is_here() {
 # Fails if the command says that the service runs, or if a unit writes to its data. A unit that only waits for work does not count.
 _sv_is_elsewhere() {
   if [ "$manager" != systemd ] && _sv_is_here; then echo "$name runs"; return 1; fi
-  # shellcheck disable=SC2046,SC2086
-  sv_files=$(_sv_written_files $(_sv_processes $units))
+  # shellcheck disable=SC2086
+  sv_pids=$(_sv_processes $units) || return 126
+  # shellcheck disable=SC2086
+  sv_files=$(_sv_written_files $sv_pids)
   [ -z "$sv_files" ] || [ "$(printf '%s\n' "$sv_files" | _sv_outside)" = "$sv_files" ] || { echo "$name writes to its data"; return 1; }
 }
 
@@ -92,16 +94,18 @@ _sv_reaches_its_application() {
 # shellcheck disable=SC2086 # Names of units.
 _sv_units_have_ended() {
   ! _sv_is_here || _node_skip "a unit of the service runs"
-  _node_have_ended "$(_sv_processes $units)" "$port" "$vip ${node_address-}"
+  sv_pids=$(_sv_processes $units) || return 126
+  _node_have_ended "$sv_pids" "$port" "$vip ${node_address-}"
 }
 
-# With KillMode=process, a server can survive its unit.
+# With KillMode=process, a server can survive its unit. One that listens on any port blocks a failover, whatever the operator overrides.
 _sv_has_no_survivor() {
   [ "$manager" = systemd ] || _node_skip "the service has no units"
   ! _sv_is_here || _node_skip "a unit of the service runs"
   _sv_sockets_serve_nobody || return
   for sv_unit in $units; do
-    for sv_pid in $(_sv_processes "$sv_unit"); do
+    sv_pids=$(_sv_processes "$sv_unit") || return 126
+    for sv_pid in $sv_pids; do
       { ls -l "/proc/$sv_pid/fd"; cat /proc/net/tcp /proc/net/tcp6; } 2>/dev/null |
         awk '$NF ~ /^socket:/ { own[$NF] } $4 == "0A" && ("socket:[" $10 "]") in own { n++ } END { exit !n }' || continue
       echo "the process $sv_pid of $sv_unit still listens: kill $sv_pid"

@@ -2,7 +2,7 @@
 
 use crate::platforms::run;
 
-const FILES: &str = "playbooks/node/node.sh playbooks/node/survivors.sh";
+const FILES: &str = "playbooks/node/node.sh playbooks/node/survivors.sh playbooks/node/ending.sh";
 
 #[test]
 fn only_a_process_that_writes_the_data_is_named() {
@@ -50,5 +50,21 @@ fn a_stop_is_complete_when_the_descendants_of_the_server_have_ended() {
 fn neither_a_server_that_still_listens_nor_a_reused_id_is_awaited() {
     let listens = "_node_servers_have_ended \"$list\" 80";
     let reused = "rm listens; _node_servers_have_ended \"$server:1:$server,-\" 80";
-    assert_eq!(run(FILES, &format!("{SERVER}; {listens}; {reused}")), (0, String::new()));
+    let (code, said) = run(FILES, &format!("{SERVER}; ({listens}) 2>&1 | sed \"s/$server/PID/\""));
+    assert_eq!((code, &said[..]), (0, "not applicable: process PID still listens"));
+    assert_eq!(run(FILES, &format!("{SERVER}; {reused}")), (0, String::new()));
+}
+
+#[test]
+fn the_processes_of_a_unit_are_unknown_if_systemd_does_not_name_its_cgroup() {
+    let files = format!("{FILES} playbooks/service/service.sh playbooks/service/processes.sh playbooks/service/jobs.sh");
+    for (shows, expected) in [("echo ControlGroup=", 0), ("return 1", 126), (":", 126)] {
+        for check in ["_sv_units_have_ended", "_sv_has_no_survivor", "_sv_is_elsewhere", "_sv_no_job_runs"] {
+            let script = format!(
+                "node=a name=notes manager=systemd units=notes port= vip=; _sv_job_services() {{ echo job; }}
+                systemctl() {{ [ $1 = show ] || return 3; {shows}; }}; {check}"
+            );
+            assert_eq!(run(&files, &script).0, expected, "{check} with `{shows}`");
+        }
+    }
 }
