@@ -43,8 +43,11 @@ _sv_create_volumes() {
 # _sv_name_images DESCRIPTION: gives each image the name that it has there, and prints `image SERVICE NAME`. An image that was named by its
 # digest has none after `docker load`, so it goes by its id.
 _sv_name_images() {
+  sv_named=$(_compose_docker images --no-trunc --format '<{{.Repository}}:{{.Tag}} {{.ID}}>') || return
   printf '%s\n' "$1" | awk -F '\t' '$1 == "container" && !seen[$2]++ { print $2, $4, $5 }' | while read -r sv_service sv_image sv_id; do
-    if [ "$(_compose_docker image inspect --format '{{.ID}}' "$sv_image" 2>/dev/null)" != "$sv_id" ]; then
+    # One list answers for most images. It has another spelling of some names, such as `docker.io/library/redis`.
+    if [ "${sv_named#*"<$sv_image $sv_id>"}" = "$sv_named" ] &&
+      [ "$(_compose_docker image inspect --format '{{.ID}}' "$sv_image" 2>/dev/null)" != "$sv_id" ]; then
       _compose_docker image inspect "$sv_id" >/dev/null 2>&1 || continue
       case $sv_image in *@* | sha256:*) sv_image=$sv_id ;; *) _compose_docker tag "$sv_id" "$sv_image" || exit ;; esac
     fi
@@ -101,6 +104,8 @@ _sv_create_containers() {
     while IFS= read -r sv_path; do [ -e "$sv_path" ] || printf '%s\n' "$sv_path"; done | head -n 1)
   [ -z "$sv_path" ] || { printf '%s\n' "$node lacks $sv_path, which a container mounts. Create it as on the active node" >&2; return 1; }
   _sv_compose_up --no-start --force-recreate || return
+  # Otherwise the last copy would have to flush the new images and containers, during the outage.
+  _sv_folders | xargs -r -d '\n' sync -f 2>/dev/null || :
   # shellcheck disable=SC2046 # Ids.
   for sv_address in $(_compose_docker container inspect --format '{{range .HostConfig.PortBindings}}{{range .}}{{.HostIp}} {{end}}{{end}}' \
     $(_compose_containers "$compose" | cut -d ' ' -f 1)); do
@@ -144,17 +149,23 @@ _sv_container_faults() {
       }
       for (name in missing) print "down", "-", name, "has no container"
     }')
-  printf '%s\n' "$sv_found" | while read -r sv_kind sv_id sv_service sv_text; do
+  # A failover asks twice a second while the project starts. A health check would slow that start down, and is needless beside a
+  # container that is down. So those come first.
+  sv_is_down=
+  printf '%s\n' "$sv_found" | sort -s -k 1,1 | while read -r sv_kind sv_id sv_service sv_text; do
     case $sv_kind in
       '') continue ;;
-      starting) ! _sv_passes_health_check "$sv_id" || continue ;;
+      starting) [ -z "$sv_is_down" ] && ! _sv_passes_health_check "$sv_id" || continue ;;
       ended) ! _sv_has_ended_by_design "$sv_id" "${sv_text% *}" "${sv_text#* }" || continue; sv_kind=down sv_text="is stopped" ;;
     esac
-    # The owner may have taken it out of the files, or it belongs to a profile.
-    if [ "$sv_kind" = down ] && [ "$sv_text" != "is paused" ]; then
-      [ -n "${sv_usual+set}" ] || sv_usual=$(_compose_call "$compose" "$sv_description" config --services 2>/dev/null) || sv_usual=
-      [ -z "$sv_usual" ] || printf '%s\n' "$sv_usual" | grep -qxF -e "$sv_service" || continue
-    fi
+    # The owner may have taken it out of the files, or it belongs to a profile. One that the description has waits for its start.
+    case $sv_kind:$sv_text:$sv_description in
+      'down:is paused:'* | 'down:was not started:'*"container	$sv_service	"*) sv_is_down=yes ;;
+      down:*)
+        [ -n "${sv_usual+set}" ] || sv_usual=$(_compose_call "$compose" "$sv_description" config --services 2>/dev/null) || sv_usual=
+        [ -z "$sv_usual" ] || printf '%s\n' "$sv_usual" | grep -qxF -e "$sv_service" || continue
+        sv_is_down=yes ;;
+    esac
     echo "$sv_kind $sv_id $sv_service $sv_text"
   done
 }
