@@ -122,11 +122,12 @@ fn to_ascii(text: &str) -> String {
 
 /// Corrects a text. `playbook`: its headers are those of stages and steps.
 pub(crate) fn mend(text: &str, playbook: bool) -> Mended {
-    let mut mender = Mender { text, at: 0, section: playbook.then(Section::default), out: Mended::default() };
+    let section = playbook.then(Section::default);
+    let mut mender = Mender { text, at: 0, section, is_too_deep: false, out: Mended::default() };
     while mender.at < text.len() {
         mender.statement();
     }
-    mender.out
+    if mender.is_too_deep { Mended { text: text.into(), ..Mended::default() } } else { mender.out }
 }
 
 struct Mender<'t> {
@@ -135,6 +136,8 @@ struct Mender<'t> {
     at: usize,
     /// `None` if the file is not a playbook.
     section: Option<Section>,
+    /// The parser refuses such a text. Each further bracket would count as a mistake, so nothing is corrected.
+    is_too_deep: bool,
     out: Mended,
 }
 

@@ -81,3 +81,11 @@ fn what_is_right_and_what_has_no_one_correction_stays() {
         assert_eq!(mended(text), (text.to_string(), vec![]), "{text}");
     }
 }
+
+#[test]
+fn a_text_that_is_nested_too_deeply_gets_no_correction() {
+    for (open, close) in [("[", "]"), ("{ a = ", " }"), ("[\n", "")] {
+        let text = format!("a = {}1{}\n", open.repeat(1000), close.repeat(1000));
+        assert_eq!(mended(&text), (text, vec![]));
+    }
+}

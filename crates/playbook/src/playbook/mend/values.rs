@@ -8,7 +8,8 @@ impl Mender<'_> {
     /// Reads a value. `ends`: characters that end it before the end of the line.
     pub(super) fn value(&mut self, ends: &str, depth: usize) {
         if depth > MAX_DEPTH {
-            return;
+            self.is_too_deep = true;
+            return self.copy(self.rest().len());
         }
         match self.next() {
             None | Some('\n' | '#') => {}
