@@ -1,5 +1,19 @@
 # Finds the periodic jobs of a service. `hawiz init` has these functions too.
 
+# _sv_cron_skips FILE: whether cron or run-parts leaves it out because of its name. On Debian a dot is enough, so operators rename a job
+# to NAME.disabled. Red Hat's run-parts has lists instead.
+_sv_cron_skips() {
+  case $1 in /etc/cron.*/*) ;; *) return 1 ;; esac
+  if [ "$(_sv_cron_unit)" = cron.service ]; then
+    case ${1##*/} in *.*) return 0 ;; *) return 1 ;; esac
+  fi
+  case $1 in *.rpmsave | *.rpmorig | *.rpmnew) return 0 ;; /etc/cron.d/*) return 1 ;; *.swp | *.cfsaved) return 0 ;; esac
+  grep -qsxF -e "${1##*/}" "${1%/*}/jobs.deny" || { [ -r "${1%/*}/jobs.allow" ] && ! grep -qxF -e "${1##*/}" "${1%/*}/jobs.allow"; }
+}
+
+# _sv_cron_unit: prints the name of the unit of cron.
+_sv_cron_unit() { if [ -e /usr/sbin/crond ]; then echo crond.service; else echo cron.service; fi; }
+
 # _sv_job_texts: prints `JOB<tab>FILE<tab>USER<tab>COMMAND` for each command of a timer that runs, and of cron. A job that
 # already runs on an active node only is left out.
 _sv_job_texts() {
@@ -10,7 +24,8 @@ _sv_job_texts() {
   done
   for sv_job in /etc/crontab /etc/cron.d/* /etc/cron.*ly/* /var/spool/cron/* /var/spool/cron/crontabs/*; do
     # cron leaves out the backups of editors and package managers.
-    case $sv_job in *[!-A-Za-z0-9_./]* | *.dpkg-* | *.ucf-* | *.rpm*) continue ;; esac
+    case $sv_job in *[!-A-Za-z0-9_./]* | *.dpkg-* | *.ucf-* | *.rpm*) continue ;; /etc/cron.*ly/*) [ -x "$sv_job" ] || continue ;; esac
+    ! _sv_cron_skips "$sv_job" || continue
     if [ ! -f "$sv_job" ] || [ ! -r "$sv_job" ] || grep -qsxF "PathChanged=$sv_job" /etc/systemd/system/hawiz-jobs-*.path; then continue; fi
     awk -v "job=$sv_job" '/^[ \t]*(#|$)/ { next }
       { user = job ~ /^\/var\// ? job : job ~ /ly\// || $1 !~ /^[0-9*@]/ ? "" : $1 ~ /^@/ ? $2 : $6; sub(/.*\//, "", user)

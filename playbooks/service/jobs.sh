@@ -43,8 +43,10 @@ _sv_jobs_are_usable() {
   return 1
 }
 
-# _sv_cron_unit: prints the name of the unit of cron.
-_sv_cron_unit() { if [ -e /usr/sbin/crond ]; then echo crond.service; else echo cron.service; fi; }
+# _sv_cron_files: prints the files among `active_jobs` that cron would run. A copy of another one would turn its job on.
+_sv_cron_files() {
+  for sv_job in $(printf '%s\n' "$active_jobs" | sed -n '\,^/,p'); do _sv_cron_skips "$sv_job" || echo "$sv_job"; done
+}
 
 # _sv_job_services: prints the services of the timers.
 _sv_job_services() {
@@ -72,7 +74,7 @@ _sv_cron_program() {
 
 # _sv_job_files_wanted: prints each file as its path, and then its lines after a blank.
 _sv_job_files_wanted() {
-  sv_cron=$(printf '%s\n' "$active_jobs" | sed -n '\,^/,p') sv_at=/etc/systemd/system
+  sv_cron=$(_sv_cron_files) sv_at=/etc/systemd/system
   for sv_unit in $(_sv_job_services | sort -u); do
     printf '%s\n' "$sv_at/$sv_unit.d/zzzz-hawiz-jobs-$name.conf" ' [Unit]' " ConditionPathExists=/run/hawiz-$name.owner"
   done
@@ -107,7 +109,7 @@ _sv_jobs_are_kept() {
     echo "the setup of its jobs does not match \`active_jobs\`: hawiz setup all" >&2
     return 1
   fi
-  for sv_job in $(printf '%s\n' "$active_jobs" | sed -n '\,^/,p'); do
+  for sv_job in $(_sv_cron_files); do
     [ -s "/proc/$(systemctl show --value -p MainPID "$(_sv_cron_unit)")/root$sv_job" ] || continue
     echo "cron still reads $sv_job. Its unit needs a mount namespace: hawiz setup all" >&2
     return 1
