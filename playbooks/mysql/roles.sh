@@ -12,10 +12,13 @@ _rp_demote() {
 }
 
 # _ms_hand_over STATEMENTS ADDRESS: a login with TLS is slow, so the writes end only after the server there has answered the query on standard
-# input. That must be a pipe, because the next query goes into it too. Prints the answer to that one.
+# input. That must be a pipe, because the next query goes into it too. Prints the answer to that one. Since MySQL 9.4 the client does not
+# know `quit`, so only the last command may keep the pipe open.
 _ms_hand_over() {
-  exec 5>/dev/fd/0
-  _ms_client_there 60 "$2" --unbuffered | { read -r _ || :; _ms_end_writes "$1" >&5; echo quit >&5; cat; }
+  exec 5>/dev/fd/0 4<&0
+  { exec 5>&-; _ms_client_there 60 "$2" --unbuffered; } <&4 | { read -r _ || :; _ms_end_writes "$1" >&5; exec 5>&-; cat; } &
+  exec 5>&-
+  wait
 }
 
 # _ms_end_writes STATEMENTS: prints a query for the next primary if they succeed. In the pipe, both clients start while the server still takes
