@@ -37,6 +37,7 @@ fn check(depth: Depth) {
     let mut wrong = String::new();
     for (name, playbook, site) in systems() {
         let (playbook, site) = parse(&playbook, &site).unwrap_or_else(|why| panic!("{name}: {why}"));
+        wrong.extend(playbook.warnings.iter().map(|warning| format!("{name}: {}\n", warning.message)));
         let found = complaints(&examine(&playbook, &site, depth));
         wrong.extend((!found.is_empty()).then(|| format!("{name}\n{found}")));
     }
