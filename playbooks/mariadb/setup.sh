@@ -168,8 +168,13 @@ _my_login_text() {
   _my_link || return
   my_tls=${link_tls:-$(_my_kept_tls)}
   [ -n "$my_tls" ] || my_tls=$(sql "select 'ssl = 1' from dual where @@require_secure_transport") || return
-  printf '%s\n' '[client]' "user = $repl_user" "password = \"$(printf '%s\n' "$my_word" | sed 's/[\\"]/\\&/g')\""
+  _my_login_head
   [ -z "$my_tls" ] || printf '%s\n' "$my_tls" | tr '|' '\n'
+}
+
+# _my_login_head: prints that file up to its password.
+_my_login_head() {
+  printf '%s\n' '[client]' "user = $repl_user" "password = \"$(printf '%s\n' "$my_word" | sed 's/[\\"]/\\&/g')\""
 }
 
 # _my_read_word: sets my_word to the stored password.
@@ -231,6 +236,15 @@ _my_write_login() {
   IFS= read -r my_word
   my_text=$(_my_login_text) && _my_store_login "$my_text"
 }
+
+# _my_replace_password: the same without the server. The TLS options follow the password.
+_my_replace_password() {
+  IFS= read -r my_word
+  my_text=$(_my_login_head && sed '1,/^password = /d' "$node_login") && _my_store_login "$my_text"
+}
+
+# _my_is_set_up_and_down: is the server down on a node that `setup` has configured? The boot guard lets no former primary start.
+_my_is_set_up_and_down() { [ -e "$node_login" ] && _my_is_down && echo "its server is down"; }
 
 # _my_store_login TEXT: makes it the login file.
 _my_store_login() {

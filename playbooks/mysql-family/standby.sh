@@ -32,3 +32,15 @@ _standby_mode() {
   else echo "mode $1, delayed by $2 s"
   fi
 }
+
+# _standby_password_is_outdated CLIENT: whether a node refuses the stored password, and no primary accepts it. A standby may still have
+# the former one. CLIENT is a function that takes an address and a statement.
+_standby_password_is_outdated() {
+  printf '%s\n' "$all_address" | while read -r _ standby_at; do "$1" "$standby_at" "select @@global.read_only" 2>&1 </dev/null & done |
+    awk '/ERROR 1045/ { refused = 1 } /^(0|OFF)$/ { accepted = 1 } END { exit accepted || !refused }'
+}
+
+# _standby_password_is_current CLIENT: the opposite, with a message.
+_standby_password_is_current() {
+  if _standby_password_is_outdated "$1"; then echo "the primary refuses this password too. Enter its present one: hawiz setup all" >&2; return 1; fi
+}

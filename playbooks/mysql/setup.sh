@@ -40,6 +40,9 @@ _ms_passwords_agree() {
     END { for (name in is_set_up) if (index(refusing, "," name ",")) exit 1 }'
 }
 
+# _ms_is_set_up_and_down: whether the server is down on a node that `setup` has given the password.
+_ms_is_set_up_and_down() { [ -s "$(_ms_password_file)" ] && _rp_is down; }
+
 # _ms_link_has_stored_password: false if the server replicates as hawiz_replication, with another password than the stored one.
 _ms_link_has_stored_password() {
   ms_said=$(_ms_sql "select sha2(user_password, 256) from mysql.slave_master_info where user_name = 'hawiz_replication'") || exit 126

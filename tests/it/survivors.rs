@@ -57,7 +57,8 @@ fn neither_a_server_that_still_listens_nor_a_reused_id_is_awaited() {
 
 #[test]
 fn the_processes_of_a_unit_are_unknown_if_systemd_does_not_name_its_cgroup() {
-    let files = format!("{FILES} playbooks/service/service.sh playbooks/service/processes.sh playbooks/service/jobs.sh");
+    let files =
+        format!("{FILES} playbooks/service/service.sh playbooks/service/processes.sh playbooks/service/jobs.sh");
     for (shows, expected) in [("echo ControlGroup=", 0), ("return 1", 126), (":", 126)] {
         for check in ["_sv_units_have_ended", "_sv_has_no_survivor", "_sv_is_elsewhere", "_sv_no_job_runs"] {
             let script = format!(

@@ -13,8 +13,10 @@ REMEDY = re.compile(
     rf"(?:`|: +|\b(?:then|run|send it) )((?:{PROGRAMS}|{VERBS}|alter system|select(?= pg_)) [^`]+?)"
     r"(?=`|[,;]? (?:and|then|or|there)\b|; (?:to|if)\b|(?<!--on) on [\w-]+(?:[,;]|$)| \(| +#|$)"
 )
-PLACEHOLDER = re.compile(r"\b(?:NAME|NODE|PATH|REASON|ID|PID|VALUE)\b|…|\.\.\.")
+PLACEHOLDER = re.compile(r"\b(?:NAME|NODE|PRIMARY|PATH|REASON|ID|PID|VALUE)\b|…|\.\.\.")
 CONDITION = re.compile(r"(?:^|[:;] )(?:[Ii]f|[Ww]hen|[Uu]nless) ")
+# The screen has no room for them. `status` shows them, and repairs nothing.
+FURTHER_FINDINGS = re.compile(r"\d+ more findings?: $")
 SESSION = re.compile(r"(?:\bKILL (?:CONNECTION |QUERY )?|\bpg_(?:terminate|cancel)_backend\()(\d+)")
 
 
@@ -65,7 +67,7 @@ def remedies_in(message: str, nodes: Sequence[str], node: str | None = None) -> 
         for at, found in enumerate(REMEDY.finditer(sentence)):
             command, before, after = found[1], sentence[: found.start(1)], sentence[found.end() :]
             follows_prose = at == 0 and re.search(r"\bthen\b", before)
-            if PLACEHOLDER.search(command) or CONDITION.search(before) or follows_prose:
+            if PLACEHOLDER.search(command) or CONDITION.search(before) or FURTHER_FINDINGS.search(before) or follows_prose:
                 break
             places = re.findall(rf"^`? on {name}", after) or re.findall(rf"\b[Oo]n {name}", before) or [node]
             if command.startswith("hawiz "):
