@@ -63,7 +63,6 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
     for (stage, step) in stages.flat_map(|stage| stage.steps.iter().map(move |step| (stage, step))) {
         let said = inspection.looks.iter().filter(|look| look.step == step.instance && !step.is_change());
         for warning in said.flat_map(|look| look.warnings()) {
-            preview.is_doubtful |= preview.changes.is_empty();
             preview.interrupts_service |= step.id.rsplit('/').next() == Some(RESTART_CHECK);
             preview.warnings.push(warning.into());
         }

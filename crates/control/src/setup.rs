@@ -49,8 +49,6 @@ pub struct Preview {
     pub stops: bool,
     /// It would stop or restart a part of the service itself.
     pub interrupts_service: bool,
-    /// A check before its first change has warned.
-    pub is_doubtful: bool,
 }
 
 /// Checks what a procedure would do on each of these nodes.
@@ -136,7 +134,7 @@ impl Proposal {
 
     /// The one question does not cover a run that disturbs the active node.
     pub fn needs_own_question(&self, node: &str, active: &str) -> bool {
-        node == active && self.previews.iter().any(|it| it.node == node && (it.stops || it.is_doubtful))
+        node == active && self.previews.iter().any(|it| it.node == node && (it.stops || it.interrupts_service))
     }
 
     pub fn role_changes(&self, active: &str, preview: Previewer) -> Result<RoleChanges, Fatal> {
@@ -322,6 +320,15 @@ mod tests {
         assert_eq!(proposal("--", true).active_node(&[], &other), Some("a"));
         assert_eq!(proposal("AA", false).active_node(&[], &other), Some("b"));
         assert_eq!(proposal("AA", false).active_node(&["c".into()], &[]), None);
+    }
+
+    #[test]
+    fn only_an_interruption_of_the_active_node_needs_its_own_question() {
+        let mut it = proposal("A-", true);
+        it.previews[0].warnings.push("the project listens only at 127.0.0.1".into());
+        assert!(!it.needs_own_question("a", "a"));
+        it.previews.iter_mut().for_each(|preview| preview.interrupts_service = true);
+        assert_eq!(["a", "b"].map(|node| it.needs_own_question(node, "a")), [true, false]);
     }
 
     #[test]
