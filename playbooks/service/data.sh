@@ -63,6 +63,11 @@ _sv_has_newest() {
 _sv_note_age() {
   sv_code=0
   sv_said=$(_sv_copier describe 2>&1) || sv_code=$?
+  if [ "$sv_code" = 0 ]; then
+    sv_lacking=$(_sv_mounts_without_copy)
+    sv_said=$(printf '%s\n' "$sv_said" ${sv_lacking:+"It has NO copy of $sv_lacking, which is newer than the last \`setup\`"}; _sv_unsaved_data)
+    [ -z "$sv_lacking" ] || [ -z "$1" ] || sv_code=1
+  fi
   # A step shows one line.
   if [ "$sv_code" = 0 ]; then sv_said="note: $sv_said"; else sv_said="$sv_said${1:+. To continue with the data that it has: --override $1=REASON}"; fi
   printf '%s\n' "$sv_said" | awk '{ printf "%s%s", (NR > 1 ? ". " : ""), $0 } END { print "" }' >&2

@@ -53,7 +53,7 @@ _sv_warn_of_local_ports() {
   _compose_runs "$compose" || _node_skip "$name does not run on $node"
   sv_rows=$(_compose_docker container inspect --format '{{range .HostConfig.PortBindings}}{{range .}}{{.HostIp}}:{{.HostPort}} {{end}}{{end}}' \
     $(_compose_containers "$compose" | cut -d ' ' -f 1)) || return 126
-  printf '%s\n' "$sv_rows" | awk '{ for (i = 1; i <= NF; i++) if ($i ~ /^(127[.]|::1:)/) inner = $i; else outer = 1 }
+  printf '%s\n' "$sv_rows" | awk '{ for (i = 1; i <= NF; i++) if ($i ~ /^(127[.]|::1:)/) inner = inner (inner ? ", " : "") $i; else outer = 1 }
     END { if (inner && !outer) print "warning: the project listens only at " inner ". Clients need a proxy, which must run on each node" }' >&2
 }
 
@@ -103,6 +103,14 @@ _sv_uncovered_folders() {
   _compose_mounts "$copy_exclude" | awk -F '\t' '$4 == "folder" && !seen[$5]++ { print $5 }' | _compose_outside "$(_sv_folders)"
 }
 
+# _sv_mounts_without_copy: prints in one line `SERVICE:PATH` for each mount that the description in this node's copy has, and the copy lacks.
+_sv_mounts_without_copy() {
+  [ "$manager" = compose ] && sv_text=$(cat "$compose/.hawiz-compose" 2>/dev/null) && ! _sv_is_own_description "$sv_text" || return 0
+  printf '%s\n' "$sv_text" | _sv_uncovered_folders | while IFS= read -r sv_path; do
+    printf '%s\n' "$sv_text" | sv_path=$sv_path awk -F '\t' '$1 == "mount" && $5 == ENVIRON["sv_path"] { print $2 ":" $3; exit }'
+  done | paste -s -d , - | sed 's/,/, /g'
+}
+
 # _sv_covers_project REPORTS: fails if the project has a new volume, or has lost a folder.
 _sv_covers_project() {
   grep -qsx role=active "/var/lib/hawiz-folders/$name/state" || _node_skip "$node sends no copies"
@@ -135,8 +143,6 @@ _sv_has_images() {
 _sv_has_images_of_copy() {
   sv_text=$(cat "$compose/.hawiz-compose" 2>/dev/null) || _node_skip "$node has no copy of the project"
   ! _sv_is_own_description "$sv_text" || _node_skip "$node has the containers that have run last"
-  sv_path=$(printf '%s\n' "$sv_text" | _sv_uncovered_folders | paste -s -d , -)
-  [ -z "$sv_path" ] || printf '%s\n' "warning: $node has NO copy of $sv_path, which is newer than the last \`setup\`" >&2
   sv_text=$(printf '%s\n' "$sv_text" | _sv_lacking_images) || return 126
   [ -n "$sv_text" ] || return 0
   echo "$node lacks the version of $sv_text that has written the data. A start would take another version, or need the registry." \

@@ -53,11 +53,40 @@ _sv_database_facts() {
 
 # The warning begins with the name of the fact, so that one entry of `accept` covers both.
 _sv_warn_of_databases() {
-  [ "$manager" != compose ] || [ "${copy_pause-0}" = 0 ] || _node_skip "the copies pause the containers"
+  _sv_note_rdb_files
+  [ "$manager" != compose ] || [ "${copy_pause-0}" = 0 ] || return 0
   _sv_databases "$(_sv_folders)" | head -n 1 | while IFS='	' read -r sv_path sv_server sv_playbook; do
     echo "warning: database in $sv_path: rsync makes no consistent copy of $sv_server while it writes;" \
       "$(_sv_database_remedy "$sv_playbook")" >&2
   done
+}
+
+# _sv_rdb_files: prints `TIME<tab>PATH` for each snapshot of Redis or Valkey in the folders, unless an append-only file has the later writes.
+_sv_rdb_files() {
+  _sv_folders | while IFS= read -r sv_folder; do
+    [ -z "$sv_folder" ] || TZ=UTC find "${sv_folder%/}/" -maxdepth 3 -name '.hawiz*' -prune -o \
+      -type f \( -name '*.rdb' -o -name '*.aof' \) -printf '%TY-%Tm-%Td %TH:%TM\t%p\n' 2>/dev/null || :
+  done | sv_left_out=$copy_exclude awk -F '\t' '
+    BEGIN { for (i = count = split(ENVIRON["sv_left_out"], out, "\n"); i; i--) sub(/\/$/, "", out[i]) }
+    { at = $2; sub(/\/[^\/]*$/, "", at) }
+    # Since Redis 7 those files have a folder of their own.
+    /[.]aof$/ { logged[at]; sub(/\/[^\/]*$/, "", at); logged[at]; next }
+    { for (i = 1; i <= count; i++) if (index($2 "/", (out[i] ~ /^\// ? "" : "/") out[i] "/")) next; row[NR] = $0; folder[NR] = at }
+    END { for (i = 1; i <= NR; i++) if (i in row && !(folder[i] in logged)) print row[i] }'
+}
+
+# _sv_unsaved_data: prints what is lost although it was written before the copy. A server that has saved nothing yet has no snapshot.
+_sv_unsaved_data() {
+  _sv_rdb_files | sort | awk -F '\t' -v "manager=$manager" '
+    NR == 1 { print "Redis or Valkey has saved " $2 " at " $1 " UTC, and its later writes are lost too" }
+    END { if (!NR && manager == "compose") print "What a container had kept only in memory is lost too" }'
+}
+
+# _sv_note_rdb_files: a pause does not help a server that has its data in memory. `copy_before` may save it.
+_sv_note_rdb_files() {
+  [ -z "${copy_before-}" ] || return 0
+  _sv_rdb_files | awk -F '\t' 'NR == 1 { print "note: a copy has only the last snapshot of Redis or Valkey, " $2 ", which may be an hour old." \
+    " Unless that is a cache, set `appendonly yes`" }' >&2
 }
 
 # Prints one word with `passwd:NAME:ID` and `group:NAME:ID` for the owners of the files. A dynamic user gets its files from systemd.

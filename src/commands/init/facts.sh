@@ -133,9 +133,12 @@ label=com.docker.compose.project.working_dir
     [ -d "$project" ] && description=$(_compose_describe "$project" 2>/dev/null) || continue
     printf 'trait\tproject\t-\t%s\n' "$project"
     printf 'trait\tproject_name\t%s\t%s\n' "$project" "$(say "$description" | awk -F '\t' '$1 == "project" { print $2; exit }')"
-    _compose_docker ps --filter "label=$label=$project" --format '{{.Ports}}' | tr -d ' ' | tr , '\n' |
-      sed -nE '/^127[.]/d; s/.*:([0-9]+)->(22|3306|5432|6379|27017)\/tcp$/2 \1/p; s/.*:([0-9]+)->[0-9]+\/tcp$/1 \1/p' | sort -u -k 1,1 -k 2,2n |
-      while read -r _ port; do printf 'port\t%s\t%s\n' "$project" "$port"; done
+    ports=$(_compose_docker ps --filter "label=$label=$project" --format '{{.Ports}}' | tr -d ' ' | tr , '\n' |
+      sed -nE '/^127[.]/d; s/.*:([0-9]+)->(22|3306|5432|6379|27017)\/tcp$/2 \1/p; s/.*:([0-9]+)->[0-9]+\/tcp$/1 \1/p' | sort -u -k 1,1 -k 2,2n | cut -d ' ' -f 2)
+    # If it publishes no port for other hosts, its clients come through a web server of the node.
+    [ -n "$ports" ] || ports=$(ss -ltnpH 'sport = :443 or sport = :80' 2>/dev/null | awk '!/"docker-proxy"/ && $4 !~ /^(127[.]|\[::1\])/ {
+      sub(/.*:/, "", $4); print $4 }' | sort -u)
+    for port in $ports; do printf 'port\t%s\t%s\n' "$project" "$port"; done
     folders=$(say "$description" | _compose_folders "$project" '')
     say "$folders" | while IFS= read -r folder; do say_folder "$project" "$folder"; done
     for job in $(say "$all_jobs" | _sv_jobs_of "$folders"); do

@@ -55,6 +55,7 @@ def init_proposes_a_second_project_without_the_address_of_the_first(hosts: Shop)
     project = 'services: {wiki: {image: "redis:7", ports: ["127.0.0.1:7000:6379"], stop_signal: SIGKILL}}'
     hosts.on(active, f"mkdir /opt/blog; cd /opt/blog; echo '{project}' >compose.yaml; docker compose up --detach")
     hosts.on(standby, "mkdir /opt/blog; echo KEY=1 >/opt/blog/.env")
+    hosts.on(active, "systemd-run --socket-property=ListenStream=80 --unit=proxy true")
     folder = hosts.station / "second"
     folder.mkdir()
     with (hosts.station / "config").open("a") as config:
@@ -65,10 +66,10 @@ def init_proposes_a_second_project_without_the_address_of_the_first(hosts: Shop)
         screen.type(next((text for prompt, text in answers.items() if prompt in question.splitlines()[-1]), "\r"))
     screen.kill()
     written = tomllib.loads((folder / "hawiz.toml").read_text())["inputs"]
-    assert written == {"name": "blog", "compose": "/opt/blog", "data": "rsync", "copy_pause": 5, "route": "vip", "vip": "10.5.106.8"}
+    assert written == {"name": "blog", "compose": "/opt/blog", "data": "rsync", "copy_pause": 5, "route": "vip", "vip": "10.5.106.8", "port": 80}
     said = " ".join(screen.text().split())
     assert "listens only at 127.0.0.1:7000" in said and "keeps them aside: /opt/blog/.env." in said, said
-    hosts.on(active, "cd /opt/blog; docker compose down --volumes; rm -r /opt/blog")
+    hosts.on(active, "cd /opt/blog; docker compose down --volumes; rm -r /opt/blog; systemctl stop proxy.socket")
 
 
 def an_update_reaches_the_standby(hosts: Shop) -> None:
@@ -208,9 +209,10 @@ def a_reboot_starts_it_on_the_active_node_only(hosts: Shop) -> None:
     hosts.hawiz("status")
 
 
-def an_unplanned_failover_names_another_version(hosts: Shop) -> None:
+def an_unplanned_failover_names_another_version_and_a_missing_volume(hosts: Shop) -> None:
     active, standby = hosts.roles()
     version = update(hosts, active)
+    add_volume(hosts, active, "late")
     hosts.await_copy()
     hosts.flush()
     hosts.power(active, "off")
@@ -218,13 +220,16 @@ def an_unplanned_failover_names_another_version(hosts: Shop) -> None:
     failover = ("failover", "--from", active, "--unplanned", "--yes", *hosts.fence_answer(active))
     code, said = hosts.attempt(*failover)
     assert code and f"lacks the version of shop:{version} that has written the data" in " ".join(said.split()), said
+    assert "It has NO copy of web:/late" in " ".join(said.split()), said
     assert not hosts.containers(standby)
     # As from a registry: the same files, but an image with another id.
     shop.make_image(hosts, standby, int(version))
-    hosts.hawiz(*failover, "--override", "failover/loss/images=built again", code=8, says="the service answers")
+    overrides = ("--override", "failover/loss/images=built again", "--override", "failover/loss/age=it is empty")
+    hosts.hawiz(*failover, *overrides, code=8, says="the service answers")
     hosts.client.missing()
     compose(hosts, standby, CHECK)
     hosts.bring_back(active)
+    hosts.hawiz(*SET_UP)
     hosts.hawiz("status")
 
 
@@ -279,7 +284,7 @@ STORY = Story(
         a_start_on_the_standby_is_stopped,
         a_pause_ends_at_its_limit_and_with_the_copier,
         a_reboot_starts_it_on_the_active_node_only,
-        an_unplanned_failover_names_another_version,
+        an_unplanned_failover_names_another_version_and_a_missing_volume,
         the_rarer_keys_of_a_project_move_too,
         init_proposes_a_second_project_without_the_address_of_the_first,
         uninstall_leaves_the_project_running,
