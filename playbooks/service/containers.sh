@@ -155,7 +155,7 @@ _sv_container_faults() {
   printf '%s\n' "$sv_found" | sort -s -k 1,1 | while read -r sv_kind sv_id sv_service sv_text; do
     case $sv_kind in
       '') continue ;;
-      starting) [ -z "$sv_is_down" ] && ! _sv_passes_health_check "$sv_id" || continue ;;
+      starting) if [ -n "$sv_is_down" ] || _sv_passes_health_check "$sv_id"; then continue; fi ;;
       ended) ! _sv_has_ended_by_design "$sv_id" "${sv_text% *}" "${sv_text#* }" || continue; sv_kind=down sv_text="is stopped" ;;
     esac
     # The owner may have taken it out of the files, or it belongs to a profile. One that the description has waits for its start.
