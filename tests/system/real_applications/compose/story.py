@@ -218,14 +218,14 @@ def an_unplanned_failover_names_another_version_and_a_missing_volume(hosts: Shop
     hosts.power(active, "off")
     assert "docker pull" in " ".join(hosts.attempt("status")[1].split())
     failover = ("failover", "--from", active, "--unplanned", "--yes", *hosts.fence_answer(active))
+    hosts.hawiz(*failover, code=4, says="It has NO copy of web:/late")
+    failover += ("--override", "failover/loss/age=it is empty")
     code, said = hosts.attempt(*failover)
     assert code and f"lacks the version of shop:{version} that has written the data" in " ".join(said.split()), said
-    assert "It has NO copy of web:/late" in " ".join(said.split()), said
     assert not hosts.containers(standby)
     # As from a registry: the same files, but an image with another id.
     shop.make_image(hosts, standby, int(version))
-    overrides = ("--override", "failover/loss/images=built again", "--override", "failover/loss/age=it is empty")
-    hosts.hawiz(*failover, *overrides, code=8, says="the service answers")
+    hosts.hawiz(*failover, "--override", "failover/loss/images=built again", code=8, says="the service answers")
     hosts.client.missing()
     compose(hosts, standby, CHECK)
     hosts.bring_back(active)
