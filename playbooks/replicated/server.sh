@@ -44,7 +44,8 @@ _rp_is_surely_down() { _rp_has_no_listener && _rp_is_stopped; }
 
 # _rp_is ROLE...: whether the node has one of them. Prints its role.
 _rp_is() {
-  rp_role=$(_rp_role) || { _rp_how_to_leave >&2 || exit 126; exit 126; }
+  # A failure of the advice must not end the check with 1, which would mean "another role".
+  rp_role=$(_rp_role) || { _rp_how_to_leave >&2 || :; exit 126; }
   echo "$rp_role"
   case " $* " in *" $rp_role "*) ;; *) return 1 ;; esac
 }

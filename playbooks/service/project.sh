@@ -155,11 +155,8 @@ _sv_own_project_files() {
   {
     echo
     if ! _compose_runs "$compose" && ! grep -qsE '^role=(active|standby)' "/var/lib/hawiz-folders/$name/state"; then
-      sv_left_out=$(printf '%s\n' "$copy_exclude" | sed 's,/$,,')
       find "${compose%/}/" -maxdepth 2 \( -name .git -o -name '.hawiz*' \) -prune -o -type f -size -256k -print 2>/dev/null |
-        sv_left_out=$sv_left_out awk 'BEGIN { count = split(ENVIRON["sv_left_out"], out, "\n") }
-          { for (i = 1; i <= count; i++) if (index($0 "/", (out[i] ~ /^\// ? "" : "/") out[i] "/")) next; print }' |
-        sort | head -n 200 | xargs -r -d '\n' sha256sum
+        _sv_without_excluded | sort | head -n 200 | xargs -r -d '\n' sha256sum
     fi
   } | base64 -w 0
 }

@@ -12,22 +12,24 @@ _sv_warn_unless() {
   sv_said=$(_sv_copier "$1" 2>&1) || echo "warning: $node: $sv_said" >&2
 }
 
+# _sv_without_excluded: reads lines that begin with a path and perhaps a tab. Prints those whose path `copy_exclude` does not cover.
+_sv_without_excluded() {
+  sv_left_out=$copy_exclude awk -F '\t' '
+    BEGIN { for (i = count = split(ENVIRON["sv_left_out"], out, "\n"); i; i--) sub(/\/$/, "", out[i]) }
+    { for (i = 1; i <= count; i++) if (index($1 "/", (out[i] ~ /^\// ? "" : "/") out[i] "/")) next; print }'
+}
+
 # _sv_databases FOLDERS: prints `FOLDER<tab>SERVER<tab>PLAYBOOK` for the data of each database server in them. Their own files show them.
 _sv_databases() {
   printf '%s\n' "$1" | while IFS= read -r sv_folder; do
     find "${sv_folder%/}/" -maxdepth 7 \( -name '.hawiz*' -o -name .git \) -prune -o \( -name pg_control -o -name ibdata1 -o \
       -name WiredTiger.turtle -o -name node.lock -o -name master.mdf -o -name 'CommitLog-*.log' -o -name db \) -print 2>/dev/null || :
-  done | sv_left_out=$copy_exclude awk '
-    function found(pattern, server, playbook, at, i, n, out) {
-      at = $0
-      if (!sub(pattern, "", at) || seen[at]++) return
-      n = split(ENVIRON["sv_left_out"], out, "\n")
-      for (i = 1; i <= n; i++) { sub(/\/$/, "", out[i]); if (index(at "/", (out[i] ~ /^\// ? "" : "/") out[i] "/")) return }
-      print at "\t" server "\t" playbook
-    }
+  done | awk '
+    function found(pattern, server, playbook, at) { at = $0; if (sub(pattern, "", at) && !seen[at]++) print at "\t" server "\t" playbook }
     { found("/global/pg_control$", "PostgreSQL", "postgres"); found("/ibdata1$", "MariaDB or MySQL", "mariadb")
       found("/WiredTiger[.]turtle$", "MongoDB"); found("/(nodes/0/)?node[.]lock$", "Elasticsearch or OpenSearch")
-      found("/master[.]mdf$", "SQL Server"); found("/commitlog/CommitLog-[^/]*$", "Cassandra"); found("/member/snap/db$", "etcd") }'
+      found("/master[.]mdf$", "SQL Server"); found("/commitlog/CommitLog-[^/]*$", "Cassandra"); found("/member/snap/db$", "etcd") }' |
+    _sv_without_excluded
 }
 
 # _sv_database_remedy PLAYBOOK: the playbook of a database cannot reach a server in a container.
@@ -53,7 +55,6 @@ _sv_database_facts() {
 
 # The warning begins with the name of the fact, so that one entry of `accept` covers both.
 _sv_warn_of_databases() {
-  _sv_note_rdb_files
   [ "$manager" != compose ] || [ "${copy_pause-0}" = 0 ] || return 0
   _sv_databases "$(_sv_folders)" | head -n 1 | while IFS='	' read -r sv_path sv_server sv_playbook; do
     echo "warning: database in $sv_path: rsync makes no consistent copy of $sv_server while it writes;" \
@@ -61,31 +62,43 @@ _sv_warn_of_databases() {
   done
 }
 
-# _sv_rdb_files: prints `TIME<tab>PATH` for each snapshot of Redis or Valkey in the folders, unless an append-only file has the later writes.
+# _sv_rdb_files: prints `PATH<tab>TIME` for each snapshot of Redis or Valkey in the folders, unless an append-only file has the later writes.
 _sv_rdb_files() {
   _sv_folders | while IFS= read -r sv_folder; do
     [ -z "$sv_folder" ] || TZ=UTC find "${sv_folder%/}/" -maxdepth 3 -name '.hawiz*' -prune -o \
-      -type f \( -name '*.rdb' -o -name '*.aof' \) -printf '%TY-%Tm-%Td %TH:%TM\t%p\n' 2>/dev/null || :
-  done | sv_left_out=$copy_exclude awk -F '\t' '
-    BEGIN { for (i = count = split(ENVIRON["sv_left_out"], out, "\n"); i; i--) sub(/\/$/, "", out[i]) }
-    { at = $2; sub(/\/[^\/]*$/, "", at) }
-    # Since Redis 7 those files have a folder of their own.
-    /[.]aof$/ { logged[at]; sub(/\/[^\/]*$/, "", at); logged[at]; next }
-    { for (i = 1; i <= count; i++) if (index($2 "/", (out[i] ~ /^\// ? "" : "/") out[i] "/")) next; row[NR] = $0; folder[NR] = at }
-    END { for (i = 1; i <= NR; i++) if (i in row && !(folder[i] in logged)) print row[i] }'
+      -type f \( -name '*.rdb' -o -name '*.aof' \) -printf '%p\t%TY-%Tm-%Td %TH:%TM\n' 2>/dev/null || :
+  done | _sv_without_excluded | awk -F '\t' '
+    { at = $1; sub(/\/[^\/]*$/, "", at) }
+    # Since Redis 7 the append-only files have a folder of their own, beside the snapshot.
+    $1 ~ /[.]aof$/ { logged[at]; if ($1 ~ /[.]incr[.]aof$/) { sub(/\/[^\/]*$/, "", at); logged[at] } next }
+    { row[NR] = $0; folder[NR] = at }
+    END { for (i = 1; i <= NR; i++) if (i in row && !(folder[i] in logged)) print row[i] }' |
+    while IFS='	' read -r sv_path sv_time; do
+      # LibreOffice has files with the same extension.
+      if head -c 6 "$sv_path" | grep -aq '^REDIS\|^VALKEY'; then printf '%s\t%s\n' "$sv_path" "$sv_time"; fi
+    done
 }
 
 # _sv_unsaved_data: prints what is lost although it was written before the copy. A server that has saved nothing yet has no snapshot.
 _sv_unsaved_data() {
-  _sv_rdb_files | sort | awk -F '\t' -v "manager=$manager" '
-    NR == 1 { print "Redis or Valkey has saved " $2 " at " $1 " UTC, and its later writes are lost too" }
-    END { if (!NR && manager == "compose") print "What a container had kept only in memory is lost too" }'
+  sv_row=$(_sv_rdb_files | sort -t '	' -k 2 | head -n 1)
+  sv_when=" at ${sv_row#*	} UTC"
+  # The failover may take a newer copy than that in the folders.
+  ! grep -qs '^apart_snapshot=.' "/var/lib/hawiz-folders/$name/state" || sv_when=' at some time before the copy'
+  # shellcheck disable=SC2086
+  if [ -n "$sv_row" ]; then
+    printf '%s\n' "Redis or Valkey has saved ${sv_row%	*}$sv_when, and its later writes are lost too"
+  elif [ "$manager" = compose ]; then
+    echo "What a container had kept only in memory is lost too"
+  elif [ "$manager" = systemd ] && _sv_programs_of $units | grep -q '/\(redis\|valkey\)-server$'; then
+    echo "What Redis or Valkey had kept only in memory is lost too"
+  fi
 }
 
 # _sv_note_rdb_files: a pause does not help a server that has its data in memory. `copy_before` may save it.
 _sv_note_rdb_files() {
   [ -z "${copy_before-}" ] || return 0
-  _sv_rdb_files | awk -F '\t' 'NR == 1 { print "note: a copy has only the last snapshot of Redis or Valkey, " $2 ", which may be an hour old." \
+  _sv_rdb_files | awk -F '\t' 'NR == 1 { print "note: a copy has only the last snapshot of Redis or Valkey, " $1 ", which may be an hour old." \
     " Unless that is a cache, set `appendonly yes`" }' >&2
 }
 

@@ -177,15 +177,24 @@ fn the_loss_of_a_copy_includes_the_writes_after_a_snapshot_of_redis() {
     let saved = "Redis or Valkey has saved data/kv/dump.rdb at 2026-03-02 01:00 UTC, and its later writes are lost too";
     for (manager, files, left_out, expected) in [
         ("systemd", "kv/dump.rdb", "", saved),
-        ("systemd", "kv/dump.rdb other/appendonlydir/1.aof", "", saved),
+        ("systemd", "kv/dump.rdb other/appendonlydir/1.incr.aof", "", saved),
+        ("systemd", "kv/dump.rdb kv/second/appendonly.aof", "", saved),
         ("systemd", "kv/dump.rdb", "kv", ""),
         ("systemd", "kv/dump.rdb kv/appendonly.aof", "", ""),
-        ("systemd", "kv/dump.rdb kv/appendonlydir/1.aof kv/appendonlydir/base.rdb", "", ""),
+        ("systemd", "kv/dump.rdb kv/appendonly.aof", "appendonly.aof", saved),
+        ("systemd", "kv/dump.rdb kv/appendonlydir/1.incr.aof kv/appendonlydir/base.rdb", "", ""),
+        ("systemd", "office/types.rdb", "", ""),
+        ("systemd", "redis-server/none", "", "What Redis or Valkey had kept only in memory is lost too"),
         ("compose", "kv/none", "", "What a container had kept only in memory is lost too"),
     ] {
         let script = format!(
-            "manager={manager} copy_exclude={left_out}; _sv_folders() {{ echo data; }}
-            for file in {files}; do mkdir -p data/${{file%/*}}; touch -d 2026-03-02T01:00:30Z data/$file; done
+            "name=shop units=shop manager={manager} copy_exclude={left_out}
+            _sv_folders() {{ echo data; }}; _sv_programs_of() {{ ls -d data/*; }}
+            for file in {files}; do
+              mkdir -p data/${{file%/*}}
+              case $file in kv/*) echo REDIS0010 ;; *) echo UNOIDL ;; esac >data/$file
+              touch -d 2026-03-02T01:00:30Z data/$file
+            done
             _sv_unsaved_data"
         );
         assert_eq!(crate::platforms::run("playbooks/service/risks.sh", &script), (0, expected.into()), "{files}");

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from tests.support import shop
 from tests.support.screen import Screen
 from tests.support.shop import FOLDER, compose
-from tests.support.story import HAWIZ, Story, until
+from tests.support.story import HAWIZ, ControlHost, Story, until
 from tests.system.real_applications.compose.site import CHECK, COPIER, Shop, running_shop
 from tests.system.real_applications.site import B
 
@@ -62,14 +62,42 @@ def init_proposes_a_second_project_without_the_address_of_the_first(hosts: Shop)
         config.write(f"  IdentityFile {hosts.station}/key\n")
     answers = {"The nodes (": "root@10.5.106.11, root@10.5.106.12\r", "Virtual IP": "10.5.106.8\r", "Write hawiz.toml?": "y\r"}
     screen = Screen([HAWIZ, "init"], folder, hosts.environment | {"HAWIZ_STATE_DIR": str(folder / "state")})
-    while "Continue?" not in (question := screen.question() or "Continue?"):
-        screen.type(next((text for prompt, text in answers.items() if prompt in question.splitlines()[-1]), "\r"))
-    screen.kill()
+    count = 0
+    while (question := screen.question()) is not None:
+        count += 1
+        assert count <= 10, screen.text()
+        last = question.splitlines()[-1]
+        screen.type(next((text for prompt, text in answers.items() if prompt in last), "y\r" if "[y]es" in last else "\r"))
+    print(screen.text(), f"== answers: {count}", sep="\n")
+    second = ControlHost(folder / "hawiz.toml", hosts.environment)
+    second.hawiz("status")
     written = tomllib.loads((folder / "hawiz.toml").read_text())["inputs"]
     assert written == {"name": "blog", "compose": "/opt/blog", "data": "rsync", "copy_pause": 5, "route": "vip", "vip": "10.5.106.8", "port": 80}
     said = " ".join(screen.text().split())
     assert "listens only at 127.0.0.1:7000" in said and "keeps them aside: /opt/blog/.env." in said, said
-    hosts.on(active, "cd /opt/blog; docker compose down --volumes; rm -r /opt/blog; systemctl stop proxy.socket")
+    second.hawiz("uninstall", "--yes")
+    hosts.on(active, "cd /opt/blog; docker compose down --volumes; systemctl stop proxy.socket")
+    hosts.both("rm -r /opt/blog")
+
+
+def the_loss_includes_what_redis_has_not_saved(hosts: Shop) -> None:
+    active, standby = hosts.roles()
+    hosts.on(active, f"""echo 'services: {{redis: {{command: redis-server --protected-mode no}}}}' >{FOLDER}/compose.override.yaml""")
+    hosts.on(active, f"cd {FOLDER}; docker compose up --detach; docker exec shop-redis-1 redis-cli save")
+    data = hosts.on(active, "docker inspect -f '{{range .Mounts}}{{.Source}}{{end}}' shop-redis-1")
+    hosts.on(active, f"rm -r {data}/appendonlydir")
+    hosts.await_copy()
+    hosts.await_copy()
+    hosts.hawiz("check", "failover", says="set `appendonly yes`")
+    hosts.flush()
+    hosts.power(active, "off")
+    failover = ("failover", "--from", active, "--unplanned", "--yes", *hosts.fence_answer(active))
+    assert f"Redis or Valkey has saved {data}/dump.rdb at" in " ".join(hosts.hawiz(*failover, code=8).split())
+    hosts.on(standby, f"cd {FOLDER}; rm compose.override.yaml; docker compose up --detach")
+    hosts.client.await_writes()
+    compose(hosts, standby, f"exec -T redis redis-cli sadd numbers {' '.join(shop.get('/uploads').split())}")
+    hosts.client.missing()
+    hosts.bring_back(active)
 
 
 def an_update_reaches_the_standby(hosts: Shop) -> None:
@@ -287,6 +315,7 @@ STORY = Story(
         an_unplanned_failover_names_another_version_and_a_missing_volume,
         the_rarer_keys_of_a_project_move_too,
         init_proposes_a_second_project_without_the_address_of_the_first,
+        the_loss_includes_what_redis_has_not_saved,
         uninstall_leaves_the_project_running,
     ],
 )
