@@ -7,11 +7,13 @@ import random
 import signal
 import sqlite3
 import subprocess
+import sys
+import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
 
-from tests.support.story import Story, until
+from tests.support.story import ROOT, Story, until
 from tests.system.copier.nodes import Node, is_like, nodes, stored
 
 # This file is too large for a local copy, so a change during its transfer makes the copy doubtful.
@@ -296,6 +298,19 @@ def a_busy_sqlite_database_arrives_whole_and_then_as_it_is(_: None) -> None:
             is_like(a, b)
 
 
+def python_without_its_backup_method_copies_sqlite(_: None) -> None:
+    """As Python 3.6 of RHEL 8."""
+    function = (ROOT / "crates/core/src/catalog/copier/rsync/sqlite.sh").read_text().replace('"backup"):', '"missing"):')
+    assert '"missing"' in function
+    with tempfile.TemporaryDirectory() as folder, contextlib.closing(sqlite3.connect(f"{folder}/a b.db", isolation_level=None)) as database:
+        database.executescript("PRAGMA journal_mode = wal; CREATE TABLE t AS SELECT 7")
+        script = f'{function}\nstaging=$0; command() {{ [ "$2" = python3 ] && echo "{sys.executable}"; }}; sqlite_backup "$0/$1"'
+        subprocess.run(["sh", "-c", script, folder, "a b.db"], check=True)
+        with contextlib.closing(sqlite3.connect(f"{folder}/backup")) as copy:
+            assert copy.execute("SELECT * FROM t").fetchall() == [(7,)]
+        assert subprocess.run(["sh", "-c", script, folder, "gone.db"], check=False).returncode == 1
+
+
 def a_sender_without_room_hands_over(_: None) -> None:
     with nodes() as (a, b):
         a.stand_in("mkdir", 'case $* in */srv/* | */var/lib/*) echo "No space left on device" >&2; exit 1 ;; esac')
@@ -520,6 +535,7 @@ CASES = [
     small_files_that_change_during_the_transfer_are_those_of_the_moment,
     a_database_that_grows_is_no_log,
     a_busy_sqlite_database_arrives_whole_and_then_as_it_is,
+    python_without_its_backup_method_copies_sqlite,
     a_sender_without_room_hands_over,
     the_room_is_known_although_a_copy_replaces_the_folder,
     the_second_command_runs_after_a_failure_and_after_a_kill,

@@ -58,15 +58,31 @@ sqlite_backup() (
   rm -f backup backup-wal backup-shm backup-journal
   if command -v sqlite3 >/dev/null; then
     sqlite3 -init /dev/null -bail -readonly "$1" '.timeout 5000' 'BEGIN' 'SELECT count(*) FROM sqlite_master' '.backup backup' </dev/null
-  elif command -v python3 >/dev/null; then
-    python3 -I -c 'import pathlib, sqlite3, sys
-source = sqlite3.connect(pathlib.Path(sys.argv[1]).as_uri() + "?mode=ro", uri=True, isolation_level=None)
-source.execute("BEGIN")
-source.execute("SELECT count(*) FROM sqlite_master").fetchall()
-copy = sqlite3.connect("backup")
-copy.execute("PRAGMA synchronous = OFF")
-source.backup(copy)
-copy.close()' "$1" </dev/null
+  elif python=$(command -v python3 || command -v /usr/libexec/platform-python); then
+    "$python" -I -c 'import pathlib, sqlite3, sys
+uri = pathlib.Path(sys.argv[1]).as_uri() + "?mode=ro"
+if hasattr(sqlite3.Connection, "backup"):
+    source = sqlite3.connect(uri, uri=True, isolation_level=None)
+    source.execute("BEGIN")
+    source.execute("SELECT count(*) FROM sqlite_master").fetchall()
+    copy = sqlite3.connect("backup")
+    copy.execute("PRAGMA synchronous = OFF")
+    source.backup(copy)
+    copy.close()
+    sys.exit()
+# Python 3.6 of RHEL 8 lacks that method. A single step reads all pages in one transaction too.
+import ctypes
+lib, source, copy = ctypes.CDLL("libsqlite3.so.0"), ctypes.c_void_p(), ctypes.c_void_p()
+READ_ONLY_URI, DONE = 0x41, 101
+lib.sqlite3_backup_init.restype, lib.sqlite3_errstr.restype = ctypes.c_void_p, ctypes.c_char_p
+code = lib.sqlite3_open_v2(uri.encode(), ctypes.byref(source), READ_ONLY_URI, None) or lib.sqlite3_open(b"backup", ctypes.byref(copy))
+if not code:
+    lib.sqlite3_busy_timeout(source, 5000)
+    backup = ctypes.c_void_p(lib.sqlite3_backup_init(copy, b"main", source, b"main"))
+    code = lib.sqlite3_backup_step(backup, -1) if backup else lib.sqlite3_errcode(copy)
+    lib.sqlite3_backup_finish(backup)
+    lib.sqlite3_close(copy)
+sys.exit(None if code == DONE else lib.sqlite3_errstr(code).decode())' "$1" </dev/null
   else
     echo 'install sqlite3'
     exit 1
