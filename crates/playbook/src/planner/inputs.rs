@@ -140,6 +140,10 @@ impl Planner<'_> {
             return self.absent(key.clone(), input, key);
         };
         let (bound, wrong) = match canonical(input, bound) {
+            Ok(Binding::Value(v)) if self.is_shipped_port(&key) && is_beyond_ports(&v.to_display()) => {
+                let why = format!("`{}` is not a port", v.to_display());
+                (Binding::Value(v), Some((why, Some("write a number from 1 to 65535".into()))))
+            }
             Ok(bound) => (bound, None),
             // An empty value in `default-for` makes the input optional for that case, whatever its kind.
             Err((Binding::Value(v), ..)) if v.is_empty() && matches!(origin, ValueOrigin::Playbook(_)) => {
@@ -165,6 +169,12 @@ impl Planner<'_> {
             table.iter().find(|(key, _)| self.is(&other.value, &key.value, &chosen.to_display())).map(|(_, v)| v)
         });
         by_other.or(input.default.as_ref())
+    }
+
+    /// In another playbook, such a name may mean something else.
+    fn is_shipped_port(&self, key: &str) -> bool {
+        (key == "port" || key.ends_with("_port"))
+            && self.pb.inputs.iter().any(|(name, _)| name.value == key && self.pb.shipped_at(&name.span).is_some())
     }
 
     /// Whether a value in the playbook equals the value of an input, in any spelling.
@@ -347,6 +357,11 @@ fn binding_from_value(g: &InputValue) -> Binding {
         InputValue::One(s) => Binding::Value(s.as_str().into()),
         InputValue::Many(items) => Binding::List(items.iter().map(|s| s.as_str().into()).collect()),
     }
+}
+
+/// An empty value and 0 may stand for no port.
+fn is_beyond_ports(text: &str) -> bool {
+    text.parse::<i64>().is_ok_and(|number| u16::try_from(number).is_err())
 }
 
 /// Returns the value in its canonical form, or the original value with cause and hint.
