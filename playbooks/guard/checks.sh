@@ -20,7 +20,7 @@ _guard_survives_drop_ins() {
     {
       while ((getline line <$2) > 0) {
         gsub(/[ \t\r]/, "", line)
-        if (index(line, "ExecStartPre=+/bin/sh/etc/hawiz/guard/" name) == 1) { reset = "^ExecStartPre=$"; by = "" }
+        if (line ~ /^ExecStartPre=[+]/ && index(line, "/bin/sh/etc/hawiz/guard/" name)) { reset = "^ExecStartPre=$"; by = "" }
         else if (line == "ConditionPathExists=/run/hawiz-" name ".owner") { reset = "^Condition[A-Za-z]*=$"; by = "" }
         else if (reset != "" && line ~ reset) { by = $2; text = line }
       }

@@ -180,6 +180,8 @@ _kv_edit() {
 # _kv_append LINE: adds a setting to the end of the configuration, where it overrides the others. No command line shows it.
 _kv_append() {
   kv_file=$(_kv_real_file "$kv_conf") || return
+  # Red Hat's stop script takes quotes for a part of the password.
+  set -- "$(printf '%s\n' "$1" | sed -E "s/^([a-z]+) \"([^[:space:]\"'\\\\]+)\"\$/\\1 \\2/")"
   if [ -n "$(tail -c 1 "$kv_file")" ]; then set -- "$kv_nl$1"; fi
   printf '%s\n' "$1" >>"$kv_file" && _disk_flush "$kv_file"
 }

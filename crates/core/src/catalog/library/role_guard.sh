@@ -34,11 +34,13 @@ _role_guard_files() {
 }
 _role_guard_of_server() {
   # NAME UNIT...: prints the units' files for a server that runs on all nodes
-  _name=$1 _do="+/bin/sh /etc/hawiz/guard/$1"
+  # With SELinux, a unit that starts the shell itself runs in initrc_t, from where programs enter the confined
+  # domains of their servers. Through env it is unconfined, as a login is
+  _name=$1 _do="+/usr/bin/env /bin/sh /etc/hawiz/guard/$1"
   shift
   printf '%s\n' "/etc/systemd/system/hawiz-guard-$_name.service" ' [Unit]' \
     " Description=hawiz boot guard: start $_name when the other nodes agree" " PartOf=${1%.service}.service" \
-    ' [Service]' " ExecStart=/bin/sh /etc/hawiz/guard/$_name wait"
+    ' [Service]' " ExecStart=/usr/bin/env /bin/sh /etc/hawiz/guard/$_name wait"
   # A former unit can still start the data, unless it is gone or masked.
   for _u in /etc/systemd/system/*.service.d/"50-hawiz-guard-$_name.conf"; do
     [ -e "$_u" ] || continue
@@ -64,7 +66,7 @@ _role_guard_of_service() {
   printf '%s\n' "/etc/systemd/system/hawiz-guard-$_name.service" ' [Unit]' \
     " Description=hawiz boot guard: start $_name if this is still its active node" ' Wants=network-online.target' \
     ' After=network-online.target remote-fs.target ssh.service sshd.service drbd.service docker.service' \
-    ' [Service]' " ExecStart=/bin/sh /etc/hawiz/guard/$_name boot" ' RemainAfterExit=yes' ' KillMode=process' \
+    ' [Service]' " ExecStart=/usr/bin/env /bin/sh /etc/hawiz/guard/$_name boot" ' RemainAfterExit=yes' ' KillMode=process' \
     "/etc/systemd/system/multi-user.target.d/50-hawiz-guard-$_name.conf" ' [Unit]' " Wants=hawiz-guard-$_name.service"
   _units=$(guard_units "$@") || exit 126
   # systemd mounts what a unit needs, such as its WorkingDirectory, before it tests the condition, also with `noauto`.

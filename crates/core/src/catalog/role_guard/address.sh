@@ -12,7 +12,7 @@ needs_keeper() {
 
 start_helper() { # UNIT ORDER DESCRIPTION
   systemctl -q is-active "$1" || systemd-run --quiet --no-block --collect "--unit=$1" "--description=$3" \
-    -p Restart=always -p RestartSec=5 /bin/sh "/etc/hawiz/guard/$name" "$2" || :
+    -p Restart=always -p RestartSec=5 /usr/bin/env /bin/sh "/etc/hawiz/guard/$name" "$2" || :
 }
 
 stop_helper() { ! systemctl -q is-active "$1" 2>/dev/null || systemctl stop "$1"; }

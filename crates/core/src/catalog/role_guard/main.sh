@@ -61,7 +61,7 @@ case ${1-} in
   try) try_logins "$2" ;;
   fits) shift; fits "$@" ;;
   add-keys) with_keys add_keys; start_helpers ;;
-  remove-keys) stop_helper "$keeper"; stop_helper "$watcher"; rm -f "$saved" "$run.starting" "$run.position"; with_keys remove_keys && remove_other_keys ;;
+  remove-keys) stop_helper "$keeper"; stop_helper "$watcher"; rm -f "$saved" "$run.starting" "$run.unstarted" "$run.position"; with_keys remove_keys && remove_other_keys ;;
   is-installed) is_installed ;;
   *) die "order for operators: why. systemd and hawiz give the others" ;;
 esac

@@ -112,6 +112,7 @@ use_pass() { [ -e "$run" ] && is_fresh=$(find "$run" -mmin -5) && rm "$run" 2>/d
 
 before_start() {
   release_lock
+  true >"$run.unstarted"
   rm -f "$run.waits" "$run.position"
   if use_pass || script_standby; then
     [ -z "${tells_role-}" ] || : >"$run.starting"
@@ -145,7 +146,10 @@ stopping() {
   if script_standby; then return 0; elif [ "$is_volatile" = true ]; then : >"$run.stopping"; else : >"$run.stopped"; fi
 }
 
+# After the start, and after the end of the server.
 note_normal_stop() {
+  # systemd leaves `stopping` out if a stop command of the package has failed. The server's own exit code still shows a normal stop.
+  if ! rm "$run.unstarted" 2>/dev/null && [ "${EXIT_CODE-} ${EXIT_STATUS-}" = 'exited 0' ]; then stopping; SERVICE_RESULT=success; fi
   if rm "$run.stopping" 2>/dev/null && [ "${SERVICE_RESULT-}" = success ]; then : >"$saved"; _disk_flush "$saved"; fi
 }
 
