@@ -5,7 +5,7 @@
 
 # _guard_login: prints how the other nodes log in to this one: USER,PORT,TYPE,KEY, with the key of its SSH server.
 _guard_login() {
-  guard_sshd=$(PATH=$PATH:/usr/sbin sshd -T 2>/dev/null) || guard_sshd=
+  guard_sshd=$(_sshd_settings)
   guard_user=root
   if printf '%s\n' "$guard_sshd" | grep -qE '^(permitrootlogin no$|allowusers |allowgroups |denyusers root$)'; then
     # sshd has admitted the login of hawiz. The guard's answer needs no rights.

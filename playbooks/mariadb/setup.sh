@@ -310,3 +310,9 @@ _my_guard_values() {
     echo "${my_unit:-none} $id $my_settings $found"
   fi
 }
+
+# _node_needed_programs: see node/packages.sh.
+_node_needed_programs() { echo gzip setsid ss mariadb mariadb-binlog mariadb-dump my_print_defaults; }
+
+# _node_ports: see node/firewall.sh.
+_node_ports() { echo "$port:replication"; _node_ssh_port; }

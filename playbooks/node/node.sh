@@ -87,17 +87,6 @@ _node_certificate_expiry() {
   printf 'warning\tcertificate of %s\t%s\t%s\n' "$node" "$cert_verb on $(date -u -d "@$3" +%F)" "renew $1, which $cert_verb on $(date -u -d "@$3" +%F)"
 }
 
-# _node_warn_of_missing PROGRAM...: names those that this node lacks, besides the ones that each playbook needs.
-_node_warn_of_missing() {
-  [ -z "$vip" ] || set -- "$@" ip
-  [ "$guard" != peers ] || [ ! -d /run/systemd/system ] || set -- "$@" ssh flock
-  tools_missing=
-  for tools_name in awk find xargs getent timeout "$@"; do
-    [ -x "$(PATH=$PATH:/usr/sbin:/sbin command -v "$tools_name")" ] || tools_missing="$tools_missing $tools_name"
-  done
-  [ -z "$tools_missing" ] || echo "warning: $node lacks programs that a failover, a rejoin or a new copy needs. Install:$tools_missing" >&2
-}
-
 # _node_programs PATTERN: prints the names of the processes that match it. Those of a container with its own network are left out.
 _node_programs() {
   grep -sxHE "$1" /proc/[0-9]*/comm | while IFS=: read -r program_file program_name; do

@@ -247,3 +247,12 @@ END
   if [ "$pg_tl" -gt 1 ]; then pg_row=$(there "$1" "TIMELINE_HISTORY $pg_tl") || return; fi
   echo "$pg_tl:$pg_end:$pg_id:primary:$(printf '%s\n' "${pg_row#*|}" | _pg_history)"
 }
+
+# _pg_remedy_for ERROR NODE: prints what helps against a failed login to that node. `setup` does only if its server has answered.
+_pg_remedy_for() {
+  case $1 in
+  *timeout* | *"Is the server running"* | *"could not translate host name"*)
+    echo "No server answers there. Check the address of $2, its listen_addresses and its firewall" ;;
+  *) echo "To prepare the nodes: hawiz setup all" ;;
+  esac
+}

@@ -199,7 +199,7 @@ options=-c jit=off" pg_rewind --source-server --no-ensure-shutdown "$@" -D "$pg_
 _pg_rewind() {
   pg_find || return
   _pg_restore_own || return
-  _pg_keep_lost_wal || return
+  _pg_keep_lost_wal && _pg_keep_logs || return
   pg_kept_tl=${pg_there%%:*}
   pg_saved=$(_pg_aside hawiz-own.tar)
   _pg_entries "$pg_data" | while read -r pg_name; do
@@ -211,6 +211,22 @@ _pg_rewind() {
   _pg_restore_own || return
   [ "$pg_done" = 0 ] || return "$pg_done"
   _pg_make_standby && _pg_remove_wal_after "$pg_kept_tl"
+}
+
+# _pg_keep_logs: copies the server's log files in the data directory, if there is room. A rewind
+# replaces them by the primary's, and they may have the cause of the incident.
+_pg_keep_logs() {
+  set --
+  for pg_file in "$pg_data/log" "$pg_data/pg_log" "$pg_data"/*.log; do
+    if [ -n "$(find "$pg_file" -type f -size +0 -print -quit 2>/dev/null)" ]; then set -- "$@" "$pg_file"; fi
+  done
+  [ $# -gt 0 ] || return 0
+  pg_old=$(_pg_aside "old-log-$(date +%Y%m%d-%H%M%S)")
+  if [ "$(_pg_free "$pg_old")" -lt $((2 * $(du -skc "$@" | awk 'END { print $1 }'))) ]; then
+    echo "note: $node has too little disk space to keep the server's former log" >&2; return 0
+  fi
+  (umask 077 && mkdir -p "$pg_old") && cp -a "$@" "$pg_old" && sync -f "$pg_old" || return
+  echo "note: the server's former log is kept in $pg_old" >&2
 }
 
 # _pg_remove_wal_after TIMELINE: removes the WAL of later timelines, which pg_rewind

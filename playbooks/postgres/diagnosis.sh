@@ -35,6 +35,13 @@ _pg_log_file() {
   printf '%s\n' "$pg_log"
 }
 
+# _pg_collected_log SECONDS: prints the last lines of the logging collector, if it has written since that time. Red Hat's packages
+# turn it on, so the journal lacks the cause of a failed start.
+_pg_collected_log() {
+  pg_log=$(_pg_log_file)
+  case $pg_log in "$pg_data"/log/*) [ "$(stat -c %Y "$pg_log")" -lt "$1" ] || tail -n 4 "$pg_log" ;; esac
+}
+
 # _pg_log_end LINES: prints the end of that log, or else of the unit's journal.
 _pg_log_end() {
   pg_log=$(_pg_log_file)

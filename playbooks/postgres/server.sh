@@ -439,7 +439,7 @@ _pg_start() {
     return 1
   fi
   systemctl reset-failed "$pg_unit" 2>/dev/null || :
-  pg_done=0 pg_passes=$(_guard_passes "$pg_unit")
+  pg_done=0 pg_passes=$(_guard_passes "$pg_unit") pg_began=$(date +%s)
   for pg_pass in $pg_passes; do touch "$pg_pass"; done
   # Debian's start command waits two seconds after the server answers, and
   # systemd goes on without its client.
@@ -451,7 +451,7 @@ _pg_start() {
   done
   if [ -n "$pg_start" ]; then wait "$pg_start" || pg_done=$?; fi
   for pg_pass in $pg_passes; do rm -f "$pg_pass"; done
-  [ "$pg_done" = 0 ] || journalctl -q -n 30 -o cat -u "$pg_unit" 2>/dev/null | _pg_cause
+  [ "$pg_done" = 0 ] || { journalctl -q -n 30 -o cat -u "$pg_unit" 2>/dev/null || :; _pg_collected_log "$pg_began"; } | _pg_cause
   return "$pg_done"
 }
 
@@ -462,7 +462,8 @@ _pg_accepts_its_rules() {
   if _pg_up; then return 0; fi
   pg_rules=$(_pg_hba_file 2>/dev/null) && pg_changed=$(stat -Lc %Z "$pg_rules" 2>/dev/null) || return 0
   if [ -n "$pg_unit" ] && [ -d /run/systemd/system ]; then
-    pg_said=$(journalctl -q -n 8 -o cat -u "$pg_unit" --since "@$((pg_changed + 1))" 2>/dev/null) || return 0
+    pg_said=$(journalctl -q -n 8 -o cat -u "$pg_unit" --since "@$((pg_changed + 1))" 2>/dev/null &&
+      _pg_collected_log $((pg_changed + 1))) || return 0
   else
     [ "$(stat -c %Y "$pg_data/server.log" 2>/dev/null || echo 0)" -gt "$pg_changed" ] || return 0
     pg_said=$(tail -n 4 "$pg_data/server.log")

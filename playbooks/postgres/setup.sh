@@ -1,5 +1,13 @@
 # Prepares a server for replication: its settings, the password, and the login of the boot guard.
 
+# _pg_is_supported: RHEL 8 installs version 10 by default.
+_pg_is_supported() {
+  pg_find && pg_x=$("$pg_bin/postgres" -V) || return 126
+  case ${pg_x#*") "} in [0-9].* | 1[0-2].*) ;; *) return 0 ;; esac
+  echo "$node has PostgreSQL ${pg_x#*") "}, which lacks settings that a failover and a rejoin need. Upgrade it first" >&2
+  return 1
+}
+
 # _pg_settings_fit: fails if the server lacks a setting that replication needs.
 _pg_settings_fit() {
   if ! _pg_up; then _node_skip "the server is down, so its settings were not checked"; fi
@@ -95,9 +103,9 @@ _pg_nodes_admit_each_other() {
     if why=$(_pg_try_logins "$(_pg_value "$other" "$all_address")"); then continue; fi
     # The primary is set up first, so a standby may not be yet.
     if [ "$role" = primary ] && [ "$(_pg_value "$node" "$all_pg_former_role")" != primary ]; then
-      printf '%s\n' "$why" "To prepare the primary: hawiz setup --on $other" >&2; exit 1
+      printf '%s\n' "$why" "$(_pg_remedy_for "$why" "$other")" >&2; exit 1
     fi
-    echo "note: $other does not let $node in yet: hawiz setup --on $other" >&2
+    echo "note: $node cannot log in to $other yet. $(_pg_remedy_for "$why" "$other")" >&2
   done
 }
 
@@ -111,9 +119,12 @@ _pg_guard_connection() {
   echo "$(_pg_owner) $(_pg_string "$shared" "user=$repl_user" dbname=postgres connect_timeout=2)"
 }
 
-# _pg_warn_of_missing: names the programs that this node lacks.
-_pg_warn_of_missing() {
-  pg_find 2>/dev/null || _node_skip "PostgreSQL is not found"
-  _node_warn_of_missing tar runuser setsid ss getconf mountpoint "$pg_bin/psql" "$pg_bin/pg_ctl" "$pg_bin/pg_controldata" \
-    "$pg_bin/pg_basebackup" "$pg_bin/pg_rewind" "$pg_bin/pg_waldump"
+# _node_needed_programs: see node/packages.sh.
+_node_needed_programs() {
+  echo tar runuser setsid ss getconf mountpoint
+  pg_find 2>/dev/null || return 0
+  for pg_x in psql pg_ctl pg_controldata pg_basebackup pg_rewind pg_waldump; do echo "$pg_bin/$pg_x"; done
 }
+
+# _node_ports: see node/firewall.sh.
+_node_ports() { echo "$port:replication"; _node_ssh_port; }

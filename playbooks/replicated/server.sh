@@ -44,8 +44,8 @@ _rp_is_surely_down() { _rp_has_no_listener && _rp_is_stopped; }
 
 # _rp_is ROLE...: whether the node has one of them. Prints its role.
 _rp_is() {
-  # A failure of the advice must not end the check with 1, which would mean "another role".
-  rp_role=$(_rp_role) || { _rp_how_to_leave >&2 || :; exit 126; }
+  # With `set -e`, a failure of the advice would end the check with 1, which means "another role".
+  rp_role=$(_rp_role) || { _rp_how_to_leave >&2 || exit 126; exit 126; }
   echo "$rp_role"
   case " $* " in *" $rp_role "*) ;; *) return 1 ;; esac
 }
@@ -96,13 +96,13 @@ _rp_has_started() { _rp_is_stopped || _rp_is primary standby idle; }
 _rp_ports() { printf '%s\n' "$port" "$more_ports" | grep .; }
 
 # _rp_close_ports sport|dport...: drops what this host sends to others from or to these ports. A routing rule needs no firewall, and
-# spares local clients. A boot removes it.
+# spares local clients. A boot removes it. systemd-networkd would too, unless its protocol is `kernel`.
 _rp_close_ports() {
   for rp_port in $(_rp_ports); do
     for rp_side; do
       for rp_family in -4 $([ ! -e /proc/net/if_inet6 ] || echo -6); do
         ip "$rp_family" rule del pref 7 iif lo "$rp_side" "$rp_port" blackhole 2>/dev/null || :
-        ip "$rp_family" rule add pref 7 iif lo "$rp_side" "$rp_port" blackhole || return
+        ip "$rp_family" rule add pref 7 iif lo "$rp_side" "$rp_port" blackhole protocol kernel || return
       done
       # A connection that stays would still receive.
       ss -HKtn state established "$rp_side = :$rp_port" >/dev/null 2>&1 || :
@@ -154,3 +154,9 @@ _guard_is_possible() { [ -d /run/systemd/system ] && rp_unit=$(_rp_unit) && [ -n
 
 # _guard_stop_command: prints what stops a service that has no unit.
 _guard_stop_command() { :; }
+
+# _node_needed_programs: see node/packages.sh.
+_node_needed_programs() { echo ip ss bash; }
+
+# _node_ports: see node/firewall.sh. The further ports may be for clients only.
+_node_ports() { echo "$port:replication"; _rp_ports | sed '1d; s/$/:clients/'; _node_ssh_port; }

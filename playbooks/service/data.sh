@@ -6,7 +6,8 @@ _sv_copier() {
 
 # _sv_has_copy_program: each method of copying has the name of its program. The copier's `reach` tests only the login.
 _sv_has_copy_program() {
-  PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin command -v "$data" >/dev/null || { echo "$node lacks $data, so no copy succeeds. Install it" >&2; return 1; }
+  PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin command -v "$data" >/dev/null ||
+    { echo "$node lacks $data, so no copy succeeds. $(_node_how_to_install "$data")" >&2; return 1; }
 }
 
 # _sv_timer_has_not_failed NODE: the first copy to a node is repeated through the timer's unit.

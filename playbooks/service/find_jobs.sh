@@ -3,11 +3,11 @@
 # _sv_cron_skips FILE: whether cron or run-parts leaves it out because of its name. On Debian a dot is enough, so operators rename a job
 # to NAME.disabled. Red Hat's run-parts has lists instead.
 _sv_cron_skips() {
-  case $1 in /etc/cron.*/*) ;; *) return 1 ;; esac
+  case $1 in */cron.*/*) ;; *) return 1 ;; esac
   if [ "$(_sv_cron_unit)" = cron.service ]; then
     case ${1##*/} in *.*) return 0 ;; *) return 1 ;; esac
   fi
-  case $1 in *.rpmsave | *.rpmorig | *.rpmnew) return 0 ;; /etc/cron.d/*) return 1 ;; *.swp | *.cfsaved) return 0 ;; esac
+  case $1 in *.rpmsave | *.rpmorig | *.rpmnew) return 0 ;; */cron.d/*) return 1 ;; *.swp | *.cfsaved) return 0 ;; esac
   grep -qsxF -e "${1##*/}" "${1%/*}/jobs.deny" || { [ -r "${1%/*}/jobs.allow" ] && ! grep -qxF -e "${1##*/}" "${1%/*}/jobs.allow"; }
 }
 
@@ -23,12 +23,15 @@ _sv_job_texts() {
         END { if (text !~ /-hawiz-jobs-/) print job "\t" file "\t" user "\t" text }'
   done
   for sv_job in /etc/crontab /etc/cron.d/* /etc/cron.*ly/* /var/spool/cron/* /var/spool/cron/crontabs/*; do
-    # cron leaves out the backups of editors and package managers.
-    case $sv_job in *[!-A-Za-z0-9_./]* | *.dpkg-* | *.ucf-* | *.rpm*) continue ;; /etc/cron.*ly/*) [ -x "$sv_job" ] || continue ;; esac
+    # A script that tests for the active node is no job to hold back.
+    case $sv_job in
+      *[!-A-Za-z0-9_./]*) continue ;;
+      /etc/cron.*ly/*) if [ ! -x "$sv_job" ] || grep -qs '/run/hawiz-.*[.]owner' "$sv_job"; then continue; fi ;;
+    esac
     ! _sv_cron_skips "$sv_job" || continue
     if [ ! -f "$sv_job" ] || [ ! -r "$sv_job" ] || grep -qsxF "PathChanged=$sv_job" /etc/systemd/system/hawiz-jobs-*.path; then continue; fi
-    awk -v "job=$sv_job" '/^[ \t]*(#|$)/ { next }
-      { user = job ~ /^\/var\// ? job : job ~ /ly\// || $1 !~ /^[0-9*@]/ ? "" : $1 ~ /^@/ ? $2 : $6; sub(/.*\//, "", user)
+    awk -v "job=$sv_job" '/^[ \t]*(#|$)|\/run\/hawiz-.*[.]owner/ { next }
+      { user = job ~ /^\/var\// ? job : job ~ /ly\// || $1 !~ /^[-0-9*@~]/ ? "" : $1 ~ /^-?@/ ? $2 : $6; sub(/.*\//, "", user)
         gsub(/\t/, " "); print job "\t" job "\t" user "\t" $0 }' "$sv_job"
   done
 }

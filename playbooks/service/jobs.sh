@@ -1,7 +1,8 @@
 # Lets the jobs of `active_jobs` run on the active node only. A job is a timer, or a file of cron.
 #
 # A timer goes on elapsing on a standby, and its service has a condition. So `Persistent=` repeats no job after a failover.
-# cron does not see the file of a job, and gets a copy with the condition instead. The file itself stays as its package has it.
+# A file of cron has a condition of its own (job_conditions.sh). An answers file of a release does not agree to that edit. Then cron
+# does not see the file, and gets a copy with the condition instead.
 
 # _sv_found_jobs: prints the jobs that work for the service.
 # shellcheck disable=SC2046,SC2086
@@ -43,11 +44,6 @@ _sv_jobs_are_usable() {
   return 1
 }
 
-# _sv_cron_files: prints the files among `active_jobs` that cron would run. A copy of another one would turn its job on.
-_sv_cron_files() {
-  for sv_job in $(printf '%s\n' "$active_jobs" | sed -n '\,^/,p'); do _sv_cron_skips "$sv_job" || echo "$sv_job"; done
-}
-
 # _sv_job_services: prints the services of the timers.
 _sv_job_services() {
   for sv_job in $(printf '%s\n' "$active_jobs" | sed -n '\,^[^/].*[.]timer$,p'); do
@@ -74,7 +70,7 @@ _sv_cron_program() {
 
 # _sv_job_files_wanted: prints each file as its path, and then its lines after a blank.
 _sv_job_files_wanted() {
-  sv_cron=$(_sv_cron_files) sv_at=/etc/systemd/system
+  sv_cron=$(_sv_jobs_without_condition) sv_at=/etc/systemd/system
   for sv_unit in $(_sv_job_services | sort -u); do
     printf '%s\n' "$sv_at/$sv_unit.d/zzzz-hawiz-jobs-$name.conf" ' [Unit]' " ConditionPathExists=/run/hawiz-$name.owner"
   done
@@ -105,15 +101,16 @@ _sv_job_files() {
 # _sv_jobs_are_kept: whether they are set up as the site file says, and cron does not see their files. Prints the present files.
 _sv_jobs_are_kept() {
   _sv_job_files
-  if [ "$(_sv_job_files | sort)" != "$(_sv_job_files_wanted | sort)" ]; then
-    echo "the setup of its jobs does not match \`active_jobs\`: hawiz setup all" >&2
-    return 1
-  fi
-  for sv_job in $(_sv_cron_files); do
+  for sv_job in $(_sv_jobs_without_condition); do
+    grep -qsxF "PathChanged=$sv_job" "/etc/systemd/system/hawiz-jobs-$name.path" ||
+      { echo "a job in $sv_job lacks its condition, so it runs whichever node is active: hawiz setup all" >&2; return 1; }
     [ -s "/proc/$(systemctl show --value -p MainPID "$(_sv_cron_unit)")/root$sv_job" ] || continue
-    echo "cron still reads $sv_job. Its unit needs a mount namespace: hawiz setup all" >&2
+    echo "cron reads $sv_job, so its jobs run whichever node is active: hawiz setup all" >&2
     return 1
   done
+  [ "$(_sv_job_files | sort)" != "$(_sv_job_files_wanted | sort)" ] || return 0
+  echo "the setup of its jobs does not match \`active_jobs\`: hawiz setup all" >&2
+  return 1
 }
 
 # _sv_lay_job_files FILES: replaces the present ones. Without any, the jobs run on this node as they did before.

@@ -171,3 +171,17 @@ _sv_is_not_here() {
 _manager_parts() {
   manager_guard=$name manager_units=$units manager_addresses=$vip manager_folders=$(_sv_folders) manager_mount=$mount manager_drbd=$drbd_resource
 }
+
+# _node_needed_programs: see node/packages.sh. The program of the copies has a check of its own, which refuses.
+_node_needed_programs() {
+  echo cmp findmnt mountpoint runuser ss
+  case $data in rsync | btrfs | zfs) echo ssh flock ;; esac
+}
+
+# _node_ports: see node/firewall.sh. A service may open its port itself when it starts.
+_node_ports() {
+  # shellcheck disable=SC2086
+  [ -z "$port" ] || { printf '%s\n' "${start-}"; [ -z "$units" ] || systemctl show -p ExecStartPre -p ExecStartPost $units 2>/dev/null; } |
+    grep -qwE 'firewall-cmd|ufw|nft|ip6?tables' || echo "$port:clients"
+  case $data in rsync | btrfs | zfs) echo "$copy_port:ssh" ;; *) _node_ssh_port ;; esac
+}

@@ -236,3 +236,9 @@ _kv_warn_of_missing_guard() {
     echo "warning: $node has no boot guard without systemd. A primary that you start after a crash may empty its standbys: use hawiz activate --on $node" >&2
   fi
 }
+
+# _node_needed_programs: see node/packages.sh.
+_node_needed_programs() { echo runuser; }
+
+# _node_ports: see node/firewall.sh.
+_node_ports() { echo "$port:replication"; _node_ssh_port; }

@@ -69,7 +69,7 @@ _xcat_can_copy() {
   if [ "$db" != sqlite ]; then folder=$(xcat_db_dir); fi
   for d in $(printf '%s\n%s\n' "$dirs" "$folder" | sort -u); do
     if echo "$mounts" | grep -qxF -e "$d" || xcat_copied "$d"; then continue; fi
-    command -v rsync >/dev/null || { echo "there is no rsync on $node: install it" >&2; exit 1; }
+    command -v rsync >/dev/null || { echo "there is no rsync on $node. $(_node_how_to_install rsync)" >&2; exit 1; }
     if [ "$(stat -L -c %u "$shared")" != 0 ]; then
       echo "$shared does not belong to root, so the copies may not keep their owners. Export it with no_root_squash; chown root $shared" >&2
       exit 1
@@ -221,3 +221,9 @@ _xcat_name_temporary_settings() {
     [ -z "$more" ] || echo "warning: $node has $more/$width only until its next boot. Configure it on $link" >&2
   done
 }
+
+# _node_needed_programs: see node/packages.sh.
+_node_needed_programs() { echo rsync; }
+
+# _node_ports: see node/firewall.sh. xcatd listens at the first two, and compute nodes need HTTP, DNS, DHCP and TFTP.
+_node_ports() { echo 3001:clients 3002:clients 80:clients 53:udp 67:udp 69:udp; }

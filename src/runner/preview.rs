@@ -57,6 +57,8 @@ fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) ->
     };
     let late_obstacles = late_obstacles(plan, &inspection);
     let mut preview = Preview { node: node.into(), obstacles, late_obstacles, warnings, ..Preview::default() };
+    let refusing = inspection.looks.iter().filter(|look| inspection.refusing_steps.values().any(|it| *it == look.step));
+    preview.causes.extend(refusing.map(|look| look.evidence.clone()));
     // The setup of an earlier node will change the values that this one reads.
     let has_final_values = !is_waiting(plan, &inspection);
     let stages = plan.stages.iter().filter(|stage| !inspection.skipped.contains_key(&stage.id));
@@ -179,8 +181,10 @@ pub(crate) fn print_unlikely_changes<'p>(common: &GlobalArgs, previews: impl Ite
     print_list(common, "Skipped, unless another change makes them necessary:", &lines);
 }
 
+/// Leaves out those that an obstacle repeats.
 pub(crate) fn print_warnings(common: &GlobalArgs, previews: &[Preview]) {
-    print_list(common, "Warnings:", previews.iter().flat_map(|preview| &preview.warnings));
+    let is_new = |text: &&String| previews.iter().all(|preview| !preview.causes.contains(text));
+    print_list(common, "Warnings:", previews.iter().flat_map(|preview| &preview.warnings).filter(is_new));
 }
 
 pub(crate) fn terminal(common: &GlobalArgs) -> Result<Terminal, Fatal> {

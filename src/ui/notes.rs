@@ -107,7 +107,10 @@ impl Notes {
         let partial = std::mem::take(&mut self.partial);
         self.line(&partial);
         let mut lines = std::mem::take(&mut self.notes);
-        notes_in(tail).into_iter().for_each(|note| add(&mut lines, note));
+        // The tail of a check on several nodes joins their last lines.
+        let mut of_tail = notes_in(tail);
+        of_tail.retain(|joined| !lines.iter().any(|note| joined.contains(note)));
+        of_tail.into_iter().for_each(|note| add(&mut lines, note));
         std::mem::take(&mut self.last).into_iter().for_each(|line| add(&mut lines, line));
         lines
     }

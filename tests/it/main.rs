@@ -38,6 +38,7 @@ mod monitoring; // the examples for monitoring
 mod moving_address;
 mod neighbours; // several systems on the same nodes
 mod notify; // messages about runs
+mod obstacles;
 mod operator; // one question for a failover, tables, the report as evidence, the command line
 mod output_check; // a tool that fails proves nothing
 mod own_names; // names of hawiz hide none of the playbook

@@ -195,20 +195,3 @@ fn a_project_is_refused_with_podman_and_with_rootless_docker() {
         assert!(code == 1 && text.starts_with(cause), "{text}");
     }
 }
-
-#[test]
-fn a_file_that_cron_leaves_out_gets_no_copy() {
-    let jobs = "/etc/cron.daily/purge /etc/cron.daily/purge.disabled /etc/cron.d/a.b /etc/cron.d/a.rpmsave \
-        /etc/cron.daily/a.swp /var/spool/cron/first.last purge.timer";
-    for (unit, expected) in [
-        ("cron", "/etc/cron.daily/purge /var/spool/cron/first.last"),
-        ("crond", "/etc/cron.daily/purge /etc/cron.daily/purge.disabled /etc/cron.d/a.b /var/spool/cron/first.last"),
-    ] {
-        let script = format!(
-            "_sv_cron_unit() {{ echo {unit}.service; }}; _sv_job_services() {{ :; }}; name=notes
-            active_jobs=$(printf '%s\\n' {jobs}); _sv_job_files_wanted | sed -n 's/^ PathChanged=//p' | paste -s -d ' ' -"
-        );
-        let files = "playbooks/service/find_jobs.sh playbooks/service/jobs.sh";
-        assert_eq!(run(files, &script), (0, expected.into()), "{unit}");
-    }
-}

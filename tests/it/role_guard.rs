@@ -160,13 +160,6 @@ fn mariadb_is_asked_for_its_default_data_folder() {
 }
 
 #[test]
-fn setup_names_all_missing_programs() {
-    let (_, said) =
-        run("playbooks/node/node.sh", "node=a vip= guard=none; _node_warn_of_missing no-tar sh /no/pg_rewind");
-    assert!(said.ends_with("Install: no-tar /no/pg_rewind"), "{said}");
-}
-
-#[test]
 fn a_playbook_without_a_guard_gets_the_line_to_add() {
     let cluster = TestCluster::new("");
     let stage = |name: &str, step: &str| format!("[[{name}]]\nstage = \"s\"\n[[{name}.step]]\nname = \"n\"\n{step}\n");

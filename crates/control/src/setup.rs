@@ -39,6 +39,8 @@ impl ListedChange {
 pub struct Preview {
     pub node: String,
     pub obstacles: Vec<String>,
+    /// What the checks behind them have printed.
+    pub causes: Vec<String>,
     /// Those of them that come from a check with `early = false`.
     pub late_obstacles: Vec<String>,
     pub changes: Vec<ListedChange>,

@@ -17,8 +17,11 @@ const FUNCTIONS: &str = concat!(
     include_str!("needs/servers.sh"),
     include_str!("needs/address.sh"),
     include_str!("needs/ports.sh"),
+    include_str!("../../../playbooks/node/firewall.sh"),
     include_str!("needs/firewall.sh")
 );
+/// A playbook that captures this value compares the firewalls itself.
+const PROBED_PORTS: &str = "fw_target_ports";
 const DEADLINE: Duration = Duration::from_secs(20);
 
 /// Runs functions of the shell files on the nodes.
@@ -134,11 +137,14 @@ fn program(change: &Change) -> Option<String> {
 impl Asker<'_> {
     /// A firewall that only the target has. If both nodes filter the port between them, that says nothing about clients.
     fn firewall(&mut self, source: &str, target: &str, port: &str) -> Option<String> {
+        if self.plan.steps().flat_map(|step| &step.capture).any(|(name, _)| name == PROBED_PORTS) {
+            return None;
+        }
         let of_service = self.plan.addresses.first().map(Value::to_display);
         let of_target = self.address(target, of_service.as_deref())?;
         let of_source = self.address(source, Some(&of_target))?;
         let mut is_filtered = |from: &str, address: &str| {
-            let code = self.ask(from, &format!("is_filtered {} {}", quote_text(address), quote_text(port)))?.code;
+            let code = self.ask(from, &format!("_node_is_filtered {} {}", quote_text(address), quote_text(port)))?.code;
             code.filter(|code| *code <= 1).map(|code| code == 0)
         };
         let is_odd = is_filtered(source, &of_target)? && !is_filtered(target, &of_source)?;

@@ -157,7 +157,8 @@ for process in /proc/[0-9]*; do
   esac
   # One in a container belongs to the service of that container.
   unit=$(sed -n 's|.*/\([^/]*\)\.service$|\1|p' "$process/cgroup" 2>/dev/null | head -n 1)
-  case $unit in docker | containerd) continue ;; esac
+  # MariaDB 10.3 of RHEL 8 has only the name mysqld.
+  case $unit in docker | containerd) continue ;; mariadb | mariadb@*) playbook=mariadb ;; esac
   if [ -n "$unit" ] || [ ! -d /run/systemd/system ]; then say server "$playbook" "${unit:--}"; fi
 done | sort -u
 awk '/^[a-z]/ { name = $1 == "backend" || $1 == "listen" ? $2 : "" }

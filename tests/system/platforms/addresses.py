@@ -1,6 +1,6 @@
 """The virtual IP on an interface that a network manager owns."""
 
-from tests.support.story import VIP, until
+from tests.support.story import ROOT, VIP, until
 from tests.system.wizard.operator import wizard
 from tests.system.wizard.sites import Site
 
@@ -70,7 +70,15 @@ def it_is_warned_of_without_the_guard(hosts: Site, setting: str) -> None:
     hosts.hawiz("setup", "--on", hosts.standby, "--yes")
 
 
+def closed_ports_survive_networkd(hosts: Site) -> None:
+    """`rejoin` of `mysql` and `replicated` closes the ports of a former primary in this way."""
+    functions = (ROOT / "playbooks/replicated/server.sh").read_text() + "\n_guard_name() { echo trial; }; port=3306 more_ports=\n"
+    hosts.on(hosts.standby, f"{functions}_rp_close_ports sport; networkctl reconfigure eth0; sleep 3; _rp_has_closed_ports")
+    hosts.on(hosts.standby, f"{functions}_rp_open_ports; ! _rp_has_closed_ports")
+
+
 def it_survives_networkd(hosts: Site) -> None:
+    closed_ports_survive_networkd(hosts)
     it_comes_back_after(hosts, "echo DNS=10.5.106.1 >>/etc/systemd/network/10-eth0.network; networkctl reload")
     it_is_warned_of_without_the_guard(hosts, "KeepConfiguration=static")
     # Before version 257 it leaves a foreign address alone when the link goes.

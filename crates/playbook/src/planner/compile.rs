@@ -12,6 +12,8 @@ use hawiz_core::shell::{BEFORE_VAR, RuntimeVar, ShellCommand, Value, Word};
 use std::cell::RefCell;
 use std::ops::Range;
 
+const OPTIONAL_ADDRESSES: [&str; 4] = ["node_address", "from_address", "to_address", "all_address"];
+
 /// A text for the syntax check, its place, and whether its quotes are closed ([`scan::ShellScan::closed`]).
 pub(super) type ScriptText = (String, Range<usize>, bool);
 
@@ -40,9 +42,12 @@ pub(super) fn script(text: &str, span: &Range<usize>, scope: &Scope, pb: &Playbo
     let mut command = ShellCommand { functions: needs.functions.clone(), ..ShellCommand::new(text.trim_matches('\n')) };
     for used in &needs.names {
         let (name, by_function) = (used.name.as_str(), used.is_assigned_by_function);
+        // `${node_address-}`: a node that is entered by `via` needs no address.
+        let is_optional = OPTIONAL_ADDRESSES.contains(&name) && !used.needs_value;
         if let Some(list) = scope.node_list(name) {
             match list {
                 Ok(list) => command.binds.push((name.into(), list)),
+                Err(_) if is_optional => {}
                 Err(why) => wrong.push(Problem::new(why)),
             }
             continue;
@@ -52,8 +57,7 @@ pub(super) fn script(text: &str, span: &Range<usize>, scope: &Scope, pb: &Playbo
         let own = by_function || !mine.before.contains(&name) || scope.cast.tells.iter().any(|n| n == name);
         let bound = match scope.resolve_dollar(name) {
             Ok(bound) => bound,
-            // `${node_address-}`: a node that is entered by `via` needs no address.
-            Err(_) if name == "node_address" && !used.needs_value => continue,
+            Err(_) if is_optional => continue,
             Err(why) => {
                 wrong.push(Problem::new(why));
                 continue;

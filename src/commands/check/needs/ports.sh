@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Which ports are in use, and which are filtered.
+# Which ports are in use.
 
 # listeners PORT: prints `all` for a program that listens there on all addresses, `local` on the loopback, and else `one`.
 listeners() {
@@ -30,16 +30,3 @@ needs_port() {
 
 # own_address ADDRESS: prints the address from which this node reaches that one.
 own_address() { ip -o route get "$1" 2>/dev/null | sed -n '/^local /d; s/.* src \([^ ]*\).*/\1/p'; }
-
-# is_filtered ADDRESS PORT: whether a connection from here is neither accepted nor refused by the other host's TCP.
-is_filtered() {
-  rejections() { awk '$1 == "Icmp:" && n++ { print $at } { for (i = 1; i <= NF; i++) if ($i == "InDestUnreachs") at = i }' /proc/net/snmp; }
-  # A rule that rejects looks like a closed port, except for its ICMP message. Other traffic may cause one too, but hardly each time.
-  for _ in 1 2 3; do
-    code=0 before=$(rejections)
-    # shellcheck disable=SC2016
-    said=$(LC_ALL=C timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1) || code=$?
-    case $code-$said in 124-* | *'o route to host'*) return 0 ;; 0-*) return 1 ;; *refused*) ;; *) return 126 ;; esac
-    [ "$(rejections)" != "$before" ] || return 1
-  done
-}

@@ -31,7 +31,7 @@ _copier_key() {
   # NAME: has this node its key? Prints one word: that key, and the type and key of its SSH server
   [ -s "/etc/hawiz/folders/$1/key.pub" ] || { echo 'it has no key for copies' >&2; return 1; }
   read -r _t _own _x <"/etc/hawiz/folders/$1/key.pub"
-  _sshd=$(PATH=$PATH:/usr/sbin sshd -T 2>/dev/null) || :
+  _sshd=$(_sshd_settings)
   _copier_may_use "$_t" "$_sshd" || { echo 'sshd does not accept the kind of its key for copies' >&2; return 1; }
   _named=$(printf '%s\n' "$_sshd" | sed -n 's/^hostkey \(.*\)/\1.pub/p' | sort -r)
   for _f in $(echo "$_named" | grep ed25519 || :) $_named /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_*.pub; do
@@ -52,7 +52,7 @@ _copier_new_key() {
   (umask 022 && mkdir -p "/etc/hawiz/folders/$1")
   _f=/etc/hawiz/folders/$1/key
   rm -f "$_f"
-  { _copier_may_use ssh-ed25519 "$(PATH=$PATH:/usr/sbin sshd -T 2>/dev/null)" &&
+  { _copier_may_use ssh-ed25519 "$(_sshd_settings)" &&
     ssh-keygen -q -t ed25519 -N '' -C "hawiz-$1" -f "$_f" </dev/null 2>/dev/null; } ||
     ssh-keygen -q -t ecdsa -b 256 -N '' -C "hawiz-$1" -f "$_f" </dev/null
   _disk_flush "$_f" "$_f.pub" "${_f%/*}" /etc/hawiz/folders /etc/hawiz

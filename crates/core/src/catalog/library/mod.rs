@@ -49,10 +49,10 @@ pub const DISK_FUNCTIONS: &str = include_str!("disk.sh");
 /// The names of these functions begin so.
 pub const DISK: &str = "_disk_";
 
-/// Whether a script of a playbook can call a function of this name: those that write files, and those that read HAProxy or a
-/// Compose project.
+/// Whether a script of a playbook can call a function of this name: those that write files, and those that read HAProxy, a
+/// Compose project or the SSH server.
 pub fn is_for_scripts(name: &str) -> bool {
-    [DISK, "_haproxy_", "_compose_"].iter().any(|prefix| name.starts_with(prefix))
+    [DISK, "_haproxy_", "_compose_", "_sshd_"].iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// What the functions do that commands call directly: a name and a sentence without its subject on each line.
