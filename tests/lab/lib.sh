@@ -32,6 +32,12 @@ world() { # name
 system() {
   lab_machines=
   [ -n "$lab_system" ] || return 0
+  if [ "$lab_system" = el-9 ]; then
+    lab_layer=$lab_dir/el-9-$(cd "$here" && find el-9 -type f ! -name worlds.sh | LC_ALL=C sort | xargs cat prepare layer.sql | cksum | cut -d ' ' -f 1)
+    # shellcheck disable=SC1091
+    . "$here/el-9/worlds.sh"
+    return 0
+  fi
   lab_packages=systemd,systemd-sysv,dbus,iproute2,iputils-ping,iputils-arping,procps,netbase,rsync,postgresql,openssh-server,openssh-client,curl,python3
   case $lab_system in
     debian-11) lab_suite=bullseye ;;
@@ -47,6 +53,7 @@ system() {
   # From version 256 on, systemd needs cgroup v2.
   [ "$lab_suite" = bullseye ] || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 }
+furnish_system() { :; }
 is_machine() { case " $lab_machines " in *" $1 "*) ;; *) return 1 ;; esac; }
 # The world of a run.
 world_of() { # run

@@ -151,8 +151,8 @@ def booted(world: str, data: str = "rsync", nodes: Sequence[str] = ()) -> Iterat
     # On a busy machine a host takes long to end. No story lets the fence device hang.
     os.environ["HAWIZ_LAB_FENCE_DEADLINE"] = "2m"
     environment = {**os.environ, "HAWIZ_LAB_WORLD": world, "HAWIZ_LAB_DATA": data, "HAWIZ_LAB_NODES": " ".join(nodes)}
-    if environment.get("HAWIZ_LAB_SYSTEM"):
-        subprocess.run([LAB / "prepare"], env=environment, check=True)
+    if system := environment.get("HAWIZ_LAB_SYSTEM"):
+        subprocess.run([LAB / ("el-9/prepare" if system == "el-9" else "prepare")], env=environment, check=True)
     command = [LAB / "up", str(os.getpid())]
     while (up := subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=False)).returncode == NO_ROOM:
         time.sleep(1)

@@ -9,6 +9,7 @@ from tests.system.contract.subjects.application import Application
 from tests.system.contract.subjects.aws import Aws
 from tests.system.contract.subjects.brest import Brest
 from tests.system.contract.subjects.compose import Compose
+from tests.system.contract.subjects.el9 import RedHatPostgres
 from tests.system.contract.subjects.mariadb import MariaDB
 from tests.system.contract.subjects.mysql import MySQL
 from tests.system.contract.subjects.osmh import Osmh
@@ -22,7 +23,7 @@ from tests.system.contract.subjects.xcat import Xcat
 
 KINDS = (Aws, Pacemaker, Brest, Postgres, MariaDB, MySQL, Bind, Valkey, Service, Xcat, Osmh)
 SHIPPED = {kind.playbook: kind for kind in KINDS}
-OTHERS = {"application": Application, "own": Own, "openldap": OpenLdap, "compose": Compose}
+OTHERS = {"application": Application, "own": Own, "openldap": OpenLdap, "compose": Compose, "el9": RedHatPostgres}
 SUBJECTS: dict[str, type[Subject]] = SHIPPED | OTHERS
 
 

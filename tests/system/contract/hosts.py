@@ -263,9 +263,9 @@ class Machines(Hosts):
 
 
 @contextmanager
-def machines(world: str, names: Sequence[str], data: str = "rsync") -> Iterator[Machines]:
+def machines(world: str, names: Sequence[str], data: str = "rsync", system: str = "") -> Iterator[Machines]:
     """This thread is in their network meanwhile."""
-    with open("/proc/thread-self/ns/net") as network, mock.patch.dict(os.environ, HAWIZ_LAB_FS="tmpfs"):
+    with open("/proc/thread-self/ns/net") as network, mock.patch.dict(os.environ, HAWIZ_LAB_FS="tmpfs", HAWIZ_LAB_SYSTEM=system):
         try:
             with booted(world, data, names) as run:
                 yield Machines(run)

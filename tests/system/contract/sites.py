@@ -81,7 +81,7 @@ class Site:
 def site(kind: type[Subject], size: int, has_systemd: bool, is_for_one_case: bool) -> Iterator[Site]:
     nodes = list(kind.names[:size])
     kind.download()
-    with machines(kind.world, [*nodes, *kind.other_hosts], kind.storage) as hosts:
+    with machines(kind.world, [*nodes, *kind.other_hosts], kind.storage, kind.system) as hosts:
         in_parallel(lambda node: tune(hosts, node, kind.stopped_units), hosts.names)
         if not has_systemd:
             hosts.leave_systemd_out()

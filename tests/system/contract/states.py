@@ -106,6 +106,7 @@ class Space:
     tasks: Sequence[str] = TASKS
     of_guard: Sequence[Fault] = ()
     of_active: Sequence[Fault] = OF_A_NODE
+    has_only_core: bool = False
 
     def states(self, fault_count: int) -> Iterator[State]:
         of_standby = (None, *self.of_standby)
@@ -128,6 +129,8 @@ class Space:
         return Case(State(min(self.sizes)), "core")
 
     def cases(self, seed: str, pair_count: int) -> list[Case]:
+        if self.has_only_core:
+            return [self.core()]
         singles = list(self.states(1))
         cases = [self.core(), *map(Case, [*self.states(0), *singles, *self.pairs(seed, pair_count)])]
         for task in self.tasks:

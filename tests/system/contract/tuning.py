@@ -24,7 +24,7 @@ def tune(hosts: Machines, node: str, units: Sequence[str]) -> None:
 
 def shorten_logins(hosts: Machines, node: str) -> None:
     hosts.path(node, "/etc/ssh/sshd_config.d/contract.conf").write_text("UsePAM no\nKexAlgorithms curve25519-sha256\n")
-    hosts.on(node, "systemctl restart ssh")
+    hosts.on(node, "systemctl restart sshd")
 
 
 def shorten_boots(hosts: Machines, node: str) -> None:

@@ -30,7 +30,7 @@ def adopt(hosts: Site, platform: Platform) -> None:
     hosts.environment |= platform.environment
     hosts.flush()
     platform.fault(hosts)
-    drill = () if platform.share else ("$ hawiz drill", "in a sandbox it was active")
+    drill = () if platform.share or hosts.kind.world == "xcat" else ("$ hawiz drill", "in a sandbox it was active")
     wizard(hosts, says=("$ hawiz setup all", *drill))
     hosts.is_healthy()
 
@@ -52,7 +52,7 @@ def cycle(name: str, playbook: str) -> None:
         hosts.is_healthy()
 
         written, lost = hosts.write(), hosts.active
-        until(lambda: platform.share or hosts.writes_on(hosts.standby) >= written, "the standby has the write")
+        until(lambda: platform.share or playbook == "xcat" or hosts.writes_on(hosts.standby) >= written, "the standby has the write")
         # Its files are there before the copy is complete.
         until(lambda: hosts.inside(lost, "systemctl is-active hawiz-copy-notes.service")[1] != "activating", "the copy has ended")
         hosts.power(lost, "off")
@@ -64,6 +64,9 @@ def cycle(name: str, playbook: str) -> None:
         hosts.is_healthy()
 
         written = hosts.write()
+        if playbook == "valkey":
+            # As Redis does within an hour. Without a snapshot, a power cut of both nodes loses the write.
+            hosts.on(hosts.active, "REDISCLI_AUTH='se same' redis-cli save")
         hosts.reboot(*hosts.kind.nodes)
         # Its boot guard starts nothing.
         if playbook == "xcat":

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from tests.system.platforms import addresses, shares
+from tests.system.platforms import addresses, el9, shares
 from tests.system.wizard.sites import Site
 
 
@@ -54,6 +54,15 @@ def it_moves_and_the_machine_drills(hosts: Site) -> None:
     hosts.hawiz("drill", "--yes", says="SELinux does not confine")
 
 
+def selinux_is_compared(hosts: Site) -> None:
+    hosts.on(hosts.active, "setsebool httpd_can_network_connect_db on")
+    hosts.on(hosts.standby, "setenforce 0")
+    said = " ".join(hosts.hawiz("check", "failover", says="setsebool -P httpd_can_network_connect_db on").split())
+    assert f"SELinux is permissive on {hosts.standby}, but enforcing" in said, said
+    hosts.on(hosts.standby, "setenforce 1")
+    hosts.on(hosts.active, "setsebool httpd_can_network_connect_db off")
+
+
 def a_snapshot_is_read(hosts: Site) -> None:
     """OpenZFS then mounts it for five minutes, so also during the failover that follows."""
     for node in hosts.kind.nodes:
@@ -73,9 +82,17 @@ PLATFORMS = {
     "uutils": for_both(Platform("uutils", UUTILS, WITH_SUDO, environment={"HAWIZ_SECRET_BECOME_PASSWORD": "sesame"})),
     "network-manager": for_both(Platform("managers", addresses.NETWORK_MANAGER, trials=(addresses.it_survives_network_manager,))),
     "cis": {"service": Platform("managers", CIS, WITH_SUDO, {"copy_user": '"ops"'}), "postgres": Platform("managers", CIS, WITH_SUDO)},
+    "el-9": {
+        playbook: Platform(
+            "el-9", fault=el9.the_obstacles_come_first_with_their_commands, trials=(el9.a_closed_port_stops_a_planned_failover, *trials)
+        )
+        for playbook, trials in el9.TRIALS.items()
+    },
     "selinux": {
         # rsync copies the labels, so both nodes need SELinux.
-        "service": Platform("machine", ENFORCING, inputs=SELDOM, fault=shares.hang_a_mount, trials=(shares.the_mount_still_hangs,)),
+        "service": Platform(
+            "machine", ENFORCING, inputs=SELDOM, fault=shares.hang_a_mount, trials=(shares.the_mount_still_hangs, selinux_is_compared)
+        ),
         "postgres": Platform("machine", ENFORCING, trials=(it_moves_and_the_machine_drills,), machines="db1"),
     },
     "openzfs": {"service": Platform("machine", inputs=SELDOM | {"data": '"zfs"'}, trials=(a_snapshot_is_read,), data="openzfs")},

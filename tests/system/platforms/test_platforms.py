@@ -8,7 +8,7 @@ from tests.system.platforms.cuts import FILE_SYSTEMS, PLAYBOOKS
 from tests.system.platforms.systems import PLATFORMS
 from tests.system.wizard.sites import KINDS
 
-CELLS = [f"{platform}:{playbook}" for platform, playbooks in PLATFORMS.items() for playbook in playbooks]
+CELLS = [f"{platform}:{playbook}" for platform, playbooks in PLATFORMS.items() for playbook in playbooks if platform != "el-9"]
 IN_CI = "debian-13:service"
 
 

@@ -81,7 +81,7 @@ class Generated(MySQL):
 
     def initialize(self, node: str) -> None:
         """An initialisation takes a quarter of a cluster's time, so later nodes get a copy of its result."""
-        kept = LOGS / "-".join(["mysql-data", *sorted({"8.0", "lower-case names"} & set(self.chosen))])
+        kept = LOGS / "-".join(["mysql-data", os.environ["HAWIZ_LAB_MYSQL"], *({"lower-case names"} & set(self.chosen))])
         data = self.hosts.path(node, "/var/lib/mysql")
         self.hosts.on(node, "install -d -o mysql -g mysql /run/mysqld /var/lib/mysql")
         if kept.exists():
@@ -142,7 +142,7 @@ def check(built: Site, observer: Observer, primary: str) -> None:
 
 
 def play(chosen: dict[str, Option]) -> None:
-    os.environ["HAWIZ_LAB_MYSQL"] = "8.0" if "8.0" in chosen else "8.4"
+    os.environ["HAWIZ_LAB_MYSQL"] = "8.0" if "8.0" in chosen else "9" if os.environ.get("HAWIZ_MYSQL9") else "8.4"
     Generated.chosen = chosen
     with site(Generated, 2 + ("three nodes" in chosen), has_systemd=True, is_for_one_case=True) as built:
         observer, hosts, must = Observer(built.subject), built.hosts, built.console.must

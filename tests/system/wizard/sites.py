@@ -36,8 +36,9 @@ class Kind:
         return self.nodes[0][:-1] + "3"
 
 
-XCAT_START = f"""ip addr add {VIP}/8 brd + dev eth0 label eth0:0; systemctl start postgresql postgresql@$(ls /etc/postgresql)-main
-    systemctl start xcatd named dhcpd ntpd"""
+XCAT_START = f"""ip addr add {VIP}/8 brd + dev eth0 label eth0:0; systemctl start postgresql
+    [ ! -e /etc/postgresql ] || systemctl start postgresql@$(ls /etc/postgresql)-main
+    systemctl start xcatd named dhcpd $(cd /etc/systemd/system; ls ntpd.service chronyd.service 2>/dev/null)"""
 KINDS = {
     "service": Kind(
         "service",

@@ -12,10 +12,11 @@ address() { # node
 binds() { # run node
   echo "--bind=$1/share:/HA"
 }
-furnish_run() { # run
-  share=$1/share
+furnish_run() { share_folders "$1/share" /var/lib/postgresql; }
+share_folders() { # share database-folder
+  share=$1
   mkdir -p "$share/install" "$share/etc/xcat" "$share/root/.xcat" "$share/tftpboot" "$share/var/lib"
-  cp -a "$lab_layer/var/lib/postgresql" "$share/var/lib/"
+  cp -a "$lab_layer$2" "$share/var/lib/"
   echo 'Pg:dbname=xcatdb;host=10.5.106.7|xcatadm|secret' >"$share/etc/xcat/cfgloc"
 }
 furnish_xcat() { # root
@@ -25,15 +26,16 @@ furnish_xcat() { # root
     ln -s ../lib/command "$1/opt/xcat/bin/$name"
   done
 }
-furnish() { # node root
-  furnish_xcat "$2"
+furnish() { link_to_share "$2" /var/lib/postgresql; }
+link_to_share() { # root database-folder
+  furnish_xcat "$1"
   # The world `document` has the web server.
-  ln -s /dev/null "$2/etc/systemd/system/apache2.service"
-  printf '%s\n' '127.0.0.1 localhost' '10.5.106.7 xcatmn1 xcatmn1.cluster.com' '10.5.106.70 mn70' '10.5.106.5 xcatmn2' >"$2/etc/hosts"
-  printf 'search cluster.com\nnameserver 10.5.106.1' >"$2/etc/resolv.conf"
-  mkdir -p "$2/HA"
-  mv "$2/var/lib/postgresql" "$2/var/lib/postgresql.local"
-  for path in /install /etc/xcat /root/.xcat /tftpboot /var/lib/postgresql; do
-    ln -s "/HA$path" "$2$path"
+  ln -s /dev/null "$1/etc/systemd/system/apache2.service"
+  printf '%s\n' '127.0.0.1 localhost' '10.5.106.7 xcatmn1 xcatmn1.cluster.com' '10.5.106.70 mn70' '10.5.106.5 xcatmn2' >"$1/etc/hosts"
+  printf 'search cluster.com\nnameserver 10.5.106.1' >"$1/etc/resolv.conf"
+  mkdir -p "$1/HA"
+  mv "$1$2" "$1$2.local"
+  for path in /install /etc/xcat /root/.xcat /tftpboot "$2"; do
+    ln -s "/HA$path" "$1$path"
   done
 }

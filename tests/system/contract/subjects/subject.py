@@ -38,6 +38,8 @@ def toml_lines(values: dict[str, object]) -> str:
 class Subject(ABC):
     playbook: str
     world: str
+    # A name of `tests/lab/lib.sh`; empty for Debian 12.
+    system = ""
     # The variant of the world `service`.
     storage = "rsync"
     # The hosts that can be active, and further ones.
