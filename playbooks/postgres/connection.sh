@@ -205,6 +205,14 @@ _pg_login_remedy() {
   esac
 }
 
+# _pg_connection_remedy ERROR: the same for any failed login. Only a server that has answered can have refused it.
+_pg_connection_remedy() {
+  case $1 in
+  *FATAL:* | *fe_sendauth*) _pg_login_remedy "$1" ;;
+  *) echo "Check that server's address, listen_addresses, TLS and firewall" ;;
+  esac
+}
+
 # _pg_need_primary: like _pg_primary, and says what each node has answered instead.
 _pg_need_primary() {
   _pg_primary && return
@@ -246,13 +254,4 @@ END
   pg_row=
   if [ "$pg_tl" -gt 1 ]; then pg_row=$(there "$1" "TIMELINE_HISTORY $pg_tl") || return; fi
   echo "$pg_tl:$pg_end:$pg_id:primary:$(printf '%s\n' "${pg_row#*|}" | _pg_history)"
-}
-
-# _pg_remedy_for ERROR NODE: prints what helps against a failed login to that node. `setup` does only if its server has answered.
-_pg_remedy_for() {
-  case $1 in
-  *timeout* | *"Is the server running"* | *"could not translate host name"*)
-    echo "No server answers there. Check the address of $2, its listen_addresses and its firewall" ;;
-  *) echo "To prepare the nodes: hawiz setup all" ;;
-  esac
 }

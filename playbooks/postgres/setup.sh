@@ -103,9 +103,9 @@ _pg_nodes_admit_each_other() {
     if why=$(_pg_try_logins "$(_pg_value "$other" "$all_address")"); then continue; fi
     # The primary is set up first, so a standby may not be yet.
     if [ "$role" = primary ] && [ "$(_pg_value "$node" "$all_pg_former_role")" != primary ]; then
-      printf '%s\n' "$why" "$(_pg_remedy_for "$why" "$other")" >&2; exit 1
+      printf '%s\n' "$why" "$node cannot log in to the primary $other. $(_pg_connection_remedy "$why")" >&2; exit 1
     fi
-    echo "note: $node cannot log in to $other yet. $(_pg_remedy_for "$why" "$other")" >&2
+    echo "note: $node cannot log in to $other yet. $(_pg_connection_remedy "$why")" >&2
   done
 }
 

@@ -13,7 +13,7 @@ _sv_files_of_jobs() {
     esac | tr -c 'A-Za-z0-9_./@-' '\n' | while read -r sv_path; do
       [ -f "$sv_path" ] || continue
       case $sv_path in
-        /etc/cron.*ly/.hawiz-*) [ -L "$sv_path" ] || echo "$sv_path" ;;
+        /etc/cron.*ly/.hawiz-*) echo "$sv_path" ;;
         /etc/*) [ "$sv_job" = "${sv_job%.timer}" ] || echo "$sv_path" ;;
         /usr/local/* | /opt/* | /root/* | /home/* | /srv/*) if head -c 2 "$sv_path" | grep -q '#!'; then _sv_script_and_its_parts "$sv_path"; fi ;;
       esac

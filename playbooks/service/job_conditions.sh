@@ -48,10 +48,10 @@ _sv_has_condition() {
   [ "$(_sv_job_kind "$1")" != program ] && [ "$(_sv_text_with_condition "$1")" = "$(cat "$1")" ]
 }
 
-# _sv_jobs_without_condition
+# _sv_jobs_without_condition: prints the listed files in which a command lacks it.
 _sv_jobs_without_condition() { for sv_file in $(_sv_listed_cron_jobs); do _sv_has_condition "$sv_file" || echo "$sv_file"; done; }
 
-# _sv_unlisted_jobs_with_condition
+# _sv_unlisted_jobs_with_condition: prints the files that were taken out of `active_jobs`.
 _sv_unlisted_jobs_with_condition() { _sv_jobs_with_condition | grep -vxF -e "${active_jobs:-none}" || :; }
 
 # _sv_warn_of_job_edits: shows the lines that `setup` will write. A command may have a password, so it is left out.
@@ -107,6 +107,6 @@ _sv_remove_condition() {
 _sv_replace_job() {
   sv_real=$(readlink -f "$1") || return
   sv_new=${sv_real%/*}/.hawiz.new
-  cp -af "$sv_real" "$sv_new" && printf '%s\n' "$2" >"$sv_new" && _disk_flush "$sv_new" && mv -f "$sv_new" "$sv_real" &&
-    _disk_flush "$sv_real" && touch -h "$1" "${1%/*}"
+  rm -f "$sv_new" && cp -a "$sv_real" "$sv_new" && printf '%s\n' "$2" >"$sv_new" && _disk_flush "$sv_new" &&
+    mv -f "$sv_new" "$sv_real" && _disk_flush "$sv_real" && touch -h "$1" "${1%/*}"
 }

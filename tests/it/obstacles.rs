@@ -178,6 +178,19 @@ fn the_options_on_the_command_line_of_sshd_count() {
 }
 
 #[test]
+fn only_a_login_that_postgresql_has_refused_is_a_matter_of_setup() {
+    for (error, is_of_setup) in [
+        ("FATAL:  no pg_hba.conf entry", true),
+        ("fe_sendauth: no password supplied", true),
+        ("No route to host. Is the server running on that host", false),
+        ("timeout expired", false),
+    ] {
+        let (_, said) = run("playbooks/postgres/connection.sh", &format!("_pg_connection_remedy '{error}'"));
+        assert_eq!((said.contains("hawiz setup"), said.contains("firewall")), (is_of_setup, !is_of_setup), "{said}");
+    }
+}
+
+#[test]
 fn a_port_beyond_65535_is_refused() {
     let cluster = TestCluster::new("");
     let site = "playbook = \"mysql\"\n[inputs]\nvip = \"192.0.2.7\"\nport = 70000\n\

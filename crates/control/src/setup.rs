@@ -39,10 +39,10 @@ impl ListedChange {
 pub struct Preview {
     pub node: String,
     pub obstacles: Vec<String>,
-    /// What the checks behind them have printed.
-    pub causes: Vec<String>,
     /// Those of them that come from a check with `early = false`.
     pub late_obstacles: Vec<String>,
+    /// What the checks behind the obstacles have printed.
+    pub causes: Vec<String>,
     pub changes: Vec<ListedChange>,
     pub warnings: Vec<String>,
     /// A check has shown that the node itself needs one of the changes.
