@@ -117,7 +117,8 @@ _sv_has_no_survivor() {
 # Fails if any process has the port or the data of the stopped service.
 _sv_has_no_holder() {
   if [ "$manager" != systemd ] && _sv_is_here; then _node_skip "$name runs"; fi
-  _node_has_no_survivor "$units" "$port" "$(_sv_data_folders)" "$vip ${node_address-}"
+  # If no container of a project runs, its port can only be that of a proxy.
+  _node_has_no_survivor "$units" "$([ "$manager" = compose ] || echo "$port")" "$(_sv_data_folders)" "$vip ${node_address-}"
 }
 
 # The same before the stop. A running job of `active_jobs` may write until a later step ends it.

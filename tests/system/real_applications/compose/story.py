@@ -55,7 +55,7 @@ def init_proposes_a_second_project_without_the_address_of_the_first(hosts: Shop)
     project = 'services: {wiki: {image: "redis:7", ports: ["127.0.0.1:7000:6379"], stop_signal: SIGKILL}}'
     hosts.on(active, f"mkdir /opt/blog; cd /opt/blog; echo '{project}' >compose.yaml; docker compose up --detach")
     hosts.on(standby, "mkdir /opt/blog; echo KEY=1 >/opt/blog/.env")
-    hosts.on(active, "systemd-run --unit=proxy python3 -m http.server --directory /mnt 80")
+    hosts.both("systemd-run --unit=proxy python3 -m http.server --directory /mnt 80")
     folder = hosts.station / "second"
     folder.mkdir()
     with (hosts.station / "config").open("a") as config:
@@ -76,8 +76,8 @@ def init_proposes_a_second_project_without_the_address_of_the_first(hosts: Shop)
     said = " ".join(screen.text().split())
     assert "listens only at 127.0.0.1:7000" in said and "keeps them aside: /opt/blog/.env." in said, said
     second.hawiz("uninstall", "--yes")
-    hosts.on(active, "cd /opt/blog; docker compose down --volumes; systemctl stop proxy")
-    hosts.both("rm -r /opt/blog")
+    hosts.on(active, "cd /opt/blog; docker compose down --volumes")
+    hosts.both("rm -r /opt/blog; systemctl stop proxy")
 
 
 def the_loss_includes_what_redis_has_not_saved(hosts: Shop) -> None:
@@ -92,7 +92,7 @@ def the_loss_includes_what_redis_has_not_saved(hosts: Shop) -> None:
     hosts.flush()
     hosts.power(active, "off")
     failover = ("failover", "--from", active, "--unplanned", "--yes", *hosts.fence_answer(active))
-    assert f"Redis or Valkey has saved {data}/dump.rdb at" in " ".join(hosts.hawiz(*failover, code=8).split())
+    assert f"Redis or Valkey has saved {data}/dump.rdb at" in " ".join(hosts.hawiz(*failover).split())
     hosts.on(standby, f"cd {FOLDER}; rm compose.override.yaml; docker compose up --detach")
     hosts.client.await_writes()
     compose(hosts, standby, f"exec -T redis redis-cli sadd numbers {' '.join(shop.get('/uploads').split())}")
