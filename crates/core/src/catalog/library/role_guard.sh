@@ -66,7 +66,8 @@ _role_guard_of_service() {
   printf '%s\n' "/etc/systemd/system/hawiz-guard-$_name.service" ' [Unit]' \
     " Description=hawiz boot guard: start $_name if this is still its active node" ' Wants=network-online.target' \
     ' After=network-online.target remote-fs.target ssh.service sshd.service drbd.service docker.service' \
-    ' [Service]' " ExecStart=/usr/bin/env /bin/sh /etc/hawiz/guard/$_name boot" ' RemainAfterExit=yes' ' KillMode=process' \
+    ' [Service]' " ExecStart=/usr/bin/env /bin/sh /etc/hawiz/guard/$_name boot" \
+    ' RemainAfterExit=yes' ' KillMode=process' \
     "/etc/systemd/system/multi-user.target.d/50-hawiz-guard-$_name.conf" ' [Unit]' " Wants=hawiz-guard-$_name.service"
   _units=$(guard_units "$@") || exit 126
   # systemd mounts what a unit needs, such as its WorkingDirectory, before it tests the condition, also with `noauto`.
