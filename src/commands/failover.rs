@@ -14,7 +14,7 @@ use crate::runner::start::can_return;
 use crate::runner::{LIVENESS_TIMEOUT, fencing, readiness};
 use crate::ui::labels::describe_no_standby;
 use crate::ui::layout::without_numbers;
-use crate::ui::roles::{name_width, node_row};
+use crate::ui::node_rows::{label_width, node_label, node_row};
 use crate::ui::{Emphasis, OutputFormat, Style};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Procedure;
@@ -95,12 +95,8 @@ fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemP
     let mut are_complete = true;
     let style = Style::stdout(color_mode(common), 0);
     let style = Style { width: style.line_width(), ..style };
-    // The same names as in the rows of the result, which these rows continue.
-    let name = |node: &str| match loaded.plan.is_joint() {
-        true => format!("{} on {node}", loaded.plan.system_name()),
-        false => node.to_string(),
-    };
-    let column = name_width(Vec::from_iter(nodes.iter().map(|node| name(node))).iter().map(String::as_str));
+    // These rows continue those of the result.
+    let column = label_width(&loaded.plan);
     for member in readiness::inspect(&plan, &mut fleet, true).members {
         let (role, emphasis) = match member.state {
             MemberState::Standby => ("standby", None),
@@ -114,7 +110,7 @@ fn show_standbys(common: &GlobalArgs, SystemPlan { files, loaded, .. }: &SystemP
             .filter(|text| !text.is_empty())
             .map(|text| format!(": {text}"));
         let state = format!("{role}{}", evidence.unwrap_or_default());
-        node_row(&name(&member.node), &state, column, emphasis, &style)
+        node_row(&node_label(&loaded.plan, &member.node), &state, column, emphasis, &style)
             .iter()
             .for_each(|row| print(&format!("{row}\n")));
     }

@@ -21,6 +21,7 @@ use hawiz_core::records::event::Verdict;
 use hawiz_core::records::service_time::ServiceTime;
 use hawiz_core::signal::Interrupts;
 use hawiz_core::suggestion::SuggestedCommand;
+use hawiz_core::terms::Terms;
 use hawiz_journal::journal::{self, Journal, RunSummary};
 use std::io::IsTerminal;
 use std::path::Path;
@@ -208,12 +209,16 @@ pub(super) fn show(common: &GlobalArgs, run: Option<String>, follow: bool) -> Co
 }
 
 fn show_run(common: &GlobalArgs, state_dir: &Path, run: &str) -> CommandResult {
-    let (_, records) = Journal::load(state_dir, run)?;
+    let (plan, records) = Journal::load(state_dir, run)?;
     let mut view: Box<dyn View> = match common.output {
         Some(OutputArg::Json) => Box::new(JsonView::stdout()),
         Some(OutputArg::Plain) => Box::new(PlainView::stdout(verbosity(common))),
         _ => {
-            print(&report::transcript(&records, &Style::stdout(color_mode(common), verbosity(common))));
+            print(&report::transcript(
+                &records,
+                Terms::of(&plan),
+                &Style::stdout(color_mode(common), verbosity(common)),
+            ));
             return Ok(Exit::Ok);
         }
     };

@@ -5,7 +5,7 @@
 use crate::cli::GlobalArgs;
 use crate::console::{color_mode, output_format, verbosity};
 use crate::runner::ActiveRun;
-use crate::ui::roles::Terms;
+use crate::ui::node_rows::node_label;
 use crate::ui::{self, OutputFormat, Series, StdoutKind, Style, View};
 use hawiz_core::plan::Plan;
 use hawiz_core::plan::application::run_of_system;
@@ -15,6 +15,7 @@ use hawiz_core::records::next_step::NextStep;
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::records::service_time::ServiceTime;
 use hawiz_core::suggestion::SuggestedCommand;
+use hawiz_core::terms::Terms;
 use hawiz_journal::journal::Journal;
 use std::path::Path;
 
@@ -35,6 +36,7 @@ pub(super) fn show(
     let style = Style::stderr(color_mode(common), verbosity(common));
     let mut views = ui::open_views(output_format(common), Style { live: false, ..style }, StdoutKind::current());
     views.belongs_to(Series { is_in_wizard: common.in_wizard, ..Series::default() });
+    // Without `data`, the view does not apply the terms of the first system to the others.
     views.begin(&Plan { failover: None, data: None, ..Plan::clone(&runs[0].prepared.plan) }, &[]);
     let utc = chrono::Utc::now().to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
     views.event(&Record { seq: 0, utc, who: runs[0].prepared.actor.clone(), event });
@@ -84,7 +86,7 @@ fn combine(ends: &[End], moved: Option<&Plan>, run: &str, format: OutputFormat) 
         let states = states.iter().filter(|(node, _)| !is_done || Some(node) == plan.target.as_ref());
         // The view knows only one of the plans. Programs get the words of the event.
         let terms = if format == OutputFormat::Term { Terms::of(plan) } else { Terms::Service };
-        nodes.extend(states.map(|(node, state)| (format!("{system} on {node}"), terms.state(state))));
+        nodes.extend(states.map(|(node, state)| (node_label(plan, node), terms.state(state))));
         skipped.extend(left.iter().map(|(what, why)| (format!("{system}: {what}"), why.clone())));
         loss.extend(lost.iter().map(|text| format!("{system}: {text}")));
         steps.iter().for_each(|step| add(&mut next, system, step));

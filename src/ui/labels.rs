@@ -3,13 +3,13 @@
 //! Invariant: text from playbooks and nodes is escaped here ([`hawiz_core::escape`]).
 
 use super::layout::{count, duration};
-use super::roles::Terms;
 use super::shell_wrap::dedent;
 use super::{Observations, Symbols};
 use hawiz_core::escape::escape_line as harmless;
 use hawiz_core::plan::{Check, Gate, Location, OnFailure, Plan, Stage, Step, StepKind, TrueOn};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::shell::{ShellCommand, StdinPart, Value, Word, WordPart, quote};
+use hawiz_core::terms::Terms;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 //! Invariant: everything here is computed from events. The engine decides on the verdict and the exit code.
 
 use super::layout::{with_right_note, wrap_indented};
-use super::roles::{name_width, node_row};
+use super::node_rows::{name_width, node_row};
 use super::service::service_time_text;
 use super::shell_wrap::wrap_command;
 use super::transcript::Transcript;
@@ -13,6 +13,7 @@ use hawiz_core::escape::{display_width, escape_line as harmless};
 use hawiz_core::records::event::{Event, NOT_APPLICABLE, NOT_NEEDED, Record, Verdict};
 use hawiz_core::records::next_step::NextStep;
 use hawiz_core::records::service_time::ServiceTime;
+use hawiz_core::terms::Terms;
 
 pub const ACCEPTED_LOSS: &str = "Accepted data loss";
 
@@ -124,7 +125,9 @@ pub fn final_summary(end: &RunEnd<'_>, style: &Style) -> Vec<String> {
             ));
         }
     }
-    others.extend(next_commands(rest, style.width));
+    // The first line has named the command that ends the outage.
+    let is_new = |next: &&NextStep| !matches!((next, &down), (NextStep::Command { command, .. }, Some((_, named))) if command == *named);
+    others.extend(next_commands(&Vec::from_iter(rest.iter().filter(is_new).cloned()), style.width));
     for part in [&mut nodes, &mut others].into_iter().filter(|part| !part.is_empty()) {
         out.push(String::new());
         out.append(part);
@@ -190,7 +193,7 @@ fn sentence(text: &str) -> String {
 }
 
 /// `hawiz show`: the screen of a run; with `-v` a line for every event.
-pub fn transcript(records: &[Record], style: &Style) -> String {
+pub fn transcript(records: &[Record], terms: Terms, style: &Style) -> String {
     let mut out = String::new();
     if style.verbose > 0 {
         for r in records {
@@ -201,6 +204,7 @@ pub fn transcript(records: &[Record], style: &Style) -> String {
         return out;
     }
     let (mut lines, mut notes) = (Transcript::for_report(*style), super::notes::Notes::default());
+    lines.terms = terms;
     for r in records {
         for l in super::notes::lines(&mut lines, &mut notes, r, style) {
             out.push_str(&l);

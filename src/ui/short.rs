@@ -10,7 +10,7 @@ use hawiz_core::escape::{display_width, escape_line, truncate};
 use hawiz_core::plan::{LookPurpose, Plan, Step, StepKind, Undo};
 use hawiz_core::shell::{ShellCommand, StdinPart, Value, WordPart, quote_text};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a run knows so far.
 #[derive(Clone, Copy)]
@@ -234,8 +234,8 @@ pub fn in_columns(rows: &[(String, Option<String>)], width: usize, more: &str) -
     };
     let with_command = || rows.iter().filter_map(|(left, command)| Some((left, command.as_ref()?)));
     let fitting = |column: usize| with_command().filter(|(left, command)| fits(left, command, column)).count();
-    let columns = with_command().map(|(left, _)| display_width(left) + 2);
-    let column = columns.max_by_key(|column| (fitting(*column), Reverse(*column))).unwrap_or(0);
+    let columns = BTreeSet::from_iter(with_command().map(|(left, _)| display_width(left) + 2));
+    let column = columns.into_iter().max_by_key(|column| (fitting(*column), Reverse(*column))).unwrap_or(0);
     rows.iter().flat_map(|(left, command)| beside_or_below(left, command.as_deref(), column, width, more)).collect()
 }
 

@@ -14,12 +14,12 @@ use self::steps::{LoopResults, PrintedFailure};
 use super::labels::{node_of_event, peer_mark, peer_status};
 use super::layout::{with_right_note, wrap_indented};
 use super::plain;
-use super::roles::Terms;
 use super::waiting::waiting_text;
 use super::{Emphasis, Series, Style, Symbols};
 use hawiz_core::escape::{display_width, escape_line as harmless};
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan};
 use hawiz_core::records::event::{AnsweredBy, Event, LookTaken, Outcome, PeerStatus, READY, Record, UNRECORDED};
+use hawiz_core::terms::Terms;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub struct Transcript {

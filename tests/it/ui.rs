@@ -346,8 +346,8 @@ fn questions_say_what_happened_and_what_stands() {
 #[test]
 fn a_run_can_be_read_again_later() {
     let records = everything();
-    golden("show-80.txt", &report::transcript(&records, &Style::plain(80, false)));
-    let broken_off = report::transcript(&records[..20], &Style::plain(80, false));
+    golden("show-80.txt", &report::transcript(&records, Default::default(), &Style::plain(80, false)));
+    let broken_off = report::transcript(&records[..20], Default::default(), &Style::plain(80, false));
     assert!(broken_off.ends_with("This run has no end: it is still running, or hawiz was killed.\n"));
 }
 

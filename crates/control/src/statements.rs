@@ -6,6 +6,7 @@ use crate::Situation;
 use crate::situation::Role;
 use crate::state::SystemState;
 use hawiz_core::plan::{DOWN, Reach, ServiceAnswer};
+use hawiz_core::terms::Terms;
 
 impl Situation {
     /// `moment`: writes a time of UTC for the operator.
@@ -19,7 +20,7 @@ impl Situation {
         };
         let active = holders.join(" and ");
         let down = self.down_since().map(|time| format!(" since {}", moment(time))).unwrap_or_default();
-        let is_active = if self.has_probe { "is the primary" } else { "is active" };
+        let is_active = format!("is {}", Terms::new(self.has_probe).active());
         let serves = self.serves() == Some(Reach::Yes);
         let but = |what: &str| format!("{active} {is_active}, but {what}");
         let left_out = self.cluster.iter().filter(|node| self.has_roles && node.role.is_none());

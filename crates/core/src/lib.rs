@@ -16,6 +16,7 @@
 //! | [`fact_name`] | the names of facts about files |
 //! | [`digest`] | short hashes of files, plans and stages |
 //! | [`spelling`] | one form for each kind of value, such as an address |
+//! | [`terms`] | what texts for people call the roles of nodes |
 //! | [`signal`] | signals as requests to stop |
 //! | [`shell`] | shell text: quoting, commands, scanning |
 
@@ -36,4 +37,5 @@ pub mod shell;
 pub mod signal;
 pub mod spelling;
 pub mod suggestion;
+pub mod terms;
 pub mod time_span;

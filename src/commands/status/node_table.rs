@@ -10,6 +10,7 @@ use crate::ui::table::{Overflow, table};
 use hawiz_control::situation::{Node, Role};
 use hawiz_core::data::{self, LinkState, NodeData, Position};
 use hawiz_core::plan::Reach;
+use hawiz_core::terms::Terms;
 use hawiz_core::time_span::time_span;
 use std::time::Duration;
 
@@ -71,8 +72,7 @@ impl SystemStatus {
         let (situation, data) = (&self.situation, self.data_of(node));
         let is_down = self.is_down(node);
         let role = match node.role {
-            Role::Active if situation.has_probe => "primary",
-            Role::Active => "active",
+            Role::Active => Terms::new(situation.has_probe).role(),
             Role::PartlyActive { .. } => "partly active",
             Role::Stray { .. } => "not inactive",
             Role::Standby => "standby",

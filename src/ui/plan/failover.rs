@@ -8,10 +8,10 @@ use super::text::TextWriter;
 use crate::ui::Emphasis;
 use crate::ui::labels::{location, peer_status, source, title};
 use crate::ui::layout::wrap_indented;
-use crate::ui::roles::Terms;
 use hawiz_core::escape::escape_line as harmless;
 use hawiz_core::plan::{Stage, StepKind, Undo};
 use hawiz_core::records::event::PeerStatus;
+use hawiz_core::terms::Terms;
 
 impl TextWriter<'_> {
     /// A node's role. `is_expected`: it is as the run needs it.

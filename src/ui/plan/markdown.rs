@@ -14,6 +14,7 @@ use crate::ui::layout::duration;
 use hawiz_core::escape::{escape_line as harmless, markdown as md};
 use hawiz_core::plan::{ExitMeaning, Gate, Look, LookAnswer, LookPurpose, Plan, Stage, Step, StepKind, TrueOn, Undo};
 use hawiz_core::shell::{BEFORE_VAR, ShellCommand, Word};
+use hawiz_core::terms::Terms;
 
 pub fn render(plan: &Plan, looks: Option<&Observations>) -> String {
     let mut out = MarkdownWriter { plan, looks, known: PrintedValues::from_plan(plan), out: String::new() };
@@ -56,22 +57,23 @@ pub fn render(plan: &Plan, looks: Option<&Observations>) -> String {
         out.line("");
     }
     out.line("Below, a block of commands is true, or done, when it ends with 0 (`echo $?`); 126 and more: it could not be told.");
+    let terms = Terms::of(plan);
     for proof in proofs(plan) {
         out.line("");
-        out.line(&format!("## Verify that {} is inactive", md(&proof.node)));
+        out.line(&format!("## Verify that {} is {}", md(&proof.node), terms.inactive()));
         out.location_note(&proof.node);
         proof.steps.iter().for_each(|s| out.step(s, false));
     }
     for (i, stage) in plan.stages.iter().enumerate() {
         if let Some(proof) = proof_before(plan, i) {
             out.line("");
-            out.line(&format!("## Verify that {} is now inactive", md(&proof.node)));
+            out.line(&format!("## Verify that {} is {}", md(&proof.node), terms.no_longer_active()));
             out.location_note(&proof.node);
             proof.steps.iter().for_each(|s| out.step(s, false));
         }
         out.stage(i + 1, stage);
     }
-    let closing = plan.closing.iter().map(|proof| ("inactive", proof));
+    let closing = plan.closing.iter().map(|proof| (terms.inactive(), proof));
     for (state, proof) in closing.chain(plan.closing_standby().map(|proof| ("a standby", proof))) {
         out.line("");
         out.line(&format!("## Finally, verify that {} is {state}", md(&proof.node)));

@@ -7,6 +7,7 @@ use super::status::{proof_before, proofs};
 use crate::ui::labels::node_name;
 use hawiz_core::plan::{Check, Location, Look, OnFailure, Plan, Stage, Step, StepKind, TrueOn, Undo, brings};
 use hawiz_core::shell::{ShellCommand, variable_name};
+use hawiz_core::terms::Terms;
 use std::collections::HashMap;
 
 /// Each guard is compared with all earlier changes. The guards of later steps are asked only at their turn.
@@ -156,8 +157,9 @@ fn login_name<'a>(plan: &'a Plan, place: &'a Location) -> Option<&'a str> {
 pub(crate) fn parts(plan: &Plan) -> Vec<PlanPart<'_>> {
     let mut builder =
         PartBuilder { plan, parts: Vec::new(), waiting: Vec::new(), conditional: None, needs_decision: false };
+    let terms = Terms::of(plan);
     for proof in proofs(plan) {
-        builder.heading(format!("Verify that {} is inactive", proof.node));
+        builder.heading(format!("Verify that {} is {}", proof.node, terms.inactive()));
         proof.steps.iter().for_each(|s| builder.step(s));
     }
     let early = plan.preflight_set();
@@ -168,7 +170,7 @@ pub(crate) fn parts(plan: &Plan) -> Vec<PlanPart<'_>> {
     builder.guards();
     for (i, stage) in plan.stages.iter().enumerate() {
         if let Some(proof) = proof_before(plan, i) {
-            builder.heading(format!("Verify that {} is now inactive", proof.node));
+            builder.heading(format!("Verify that {} is {}", proof.node, terms.no_longer_active()));
             proof.steps.iter().for_each(|s| builder.step(s));
         }
         // A condition may have been false when the check was to be made early.
@@ -176,7 +178,7 @@ pub(crate) fn parts(plan: &Plan) -> Vec<PlanPart<'_>> {
         builder.stage(i + 1, stage, stage.steps.iter().filter(|s| !(s.only_early && early.has(s) && is_certain(s))));
     }
     if let Some(closing) = &plan.closing {
-        builder.heading(format!("Finally, verify that {} is inactive", closing.node));
+        builder.heading(format!("Finally, verify that {} is {}", closing.node, terms.inactive()));
         closing.steps.iter().for_each(|s| builder.step(s));
     }
     if let Some(standby) = plan.closing_standby() {

@@ -12,7 +12,6 @@ use crate::ui::labels::{
     title_with_names,
 };
 use crate::ui::layout::{duration, with_right_note, wrap, wrap_indented};
-use crate::ui::roles::Terms;
 use crate::ui::shell_wrap::wrap_command;
 use crate::ui::{Emphasis, Observations, Style, Symbols, plain};
 use hawiz_control::certainty::Certainty;
@@ -20,6 +19,7 @@ use hawiz_core::catalog;
 use hawiz_core::escape::{display_width, escape_block, escape_line as harmless, exact};
 use hawiz_core::plan::{Gate, Look, LookAnswer, LookPurpose, Plan, PreflightSet, Stage, Step, StepKind, Undo};
 use hawiz_core::shell::{BEFORE_VAR, ShellCommand, Word};
+use hawiz_core::terms::Terms;
 use std::collections::HashMap;
 
 /// One stage as a dry run prints it, for the view of its gate.

@@ -5,13 +5,13 @@
 use super::QuestionRenderer;
 use crate::ui::labels::{location, source, title};
 use crate::ui::layout::{count, duration, with_right_note, wrap, wrap_indented};
-use crate::ui::roles::Terms;
 use crate::ui::shell_wrap::wrap_command;
 use crate::ui::short::Known;
 use crate::ui::{Observations, plain};
 use hawiz_core::escape::{escape_block, escape_line as harmless, exact, truncate};
 use hawiz_core::plan::{LookPurpose, Plan, Step, StepKind, Undo};
 use hawiz_core::records::event::PeerStatus;
+use hawiz_core::terms::Terms;
 use std::time::Duration;
 
 /// A failed step, for the failure menu.

@@ -12,13 +12,13 @@ pub mod menus;
 
 use super::labels::{peer_mark, peer_status};
 use super::layout::{ago, wrap, wrap_indented};
-use super::roles::Terms;
 use super::shell_wrap::{dedent, wrap_command};
 use super::short::{Known, beside_or_below};
 use super::{Observations, Style, Symbols};
 use hawiz_core::escape::{escape_block, escape_line as harmless, exact, truncate};
 use hawiz_core::plan::{Plan, Step};
 use hawiz_core::shell::{ShellCommand, quote};
+use hawiz_core::terms::Terms;
 
 /// Draws questions for a screen of `width` columns.
 #[derive(Clone, Copy, Debug)]

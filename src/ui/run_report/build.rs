@@ -5,7 +5,6 @@ use crate::ui::labels::{peer_status, source};
 use crate::ui::notes::Notes;
 use crate::ui::plain;
 use crate::ui::report::ended;
-use crate::ui::roles::Terms;
 use crate::ui::short::Known;
 use hawiz_core::plan::{Location, Plan, Step, StepKind, Undo};
 use hawiz_core::records::event::{AnsweredBy, Event, NOT_APPLICABLE, Outcome, PeerStatus, Record, Verdict};
@@ -14,6 +13,7 @@ use hawiz_core::records::service_time::{Span, between, is_outage_confirmed};
 use hawiz_core::records::system_record::PendingCleanUp;
 use hawiz_core::records::timeline::{StepSpan, Timeline, total};
 use hawiz_core::shell::ShellCommand;
+use hawiz_core::terms::Terms;
 use std::collections::BTreeMap;
 
 /// The version of the JSON.
@@ -28,6 +28,7 @@ impl RunReport {
             format: FORMAT,
             run: String::new(),
             title: plan.heading(),
+            terms: Terms::of(plan),
             procedure: plan.describe()
                 + if plan.drill.is_some() && plan.failover.is_some() { " (live drill)" } else { "" },
             comment: None,
@@ -113,7 +114,7 @@ impl RunReport {
                 self.evidence.hawiz.push(hawiz.clone());
             }
             Event::ProofTaken { node, proven, .. } => {
-                self.proofs.push(statement(peer_status(node, proven, "", Terms::Service)))
+                self.proofs.push(statement(peer_status(node, proven, "", self.terms)))
             }
             _ => {}
         }

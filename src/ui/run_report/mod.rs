@@ -16,6 +16,7 @@ pub use period::PeriodReport;
 use super::layout::count;
 use hawiz_core::records::actor::user_of;
 use hawiz_core::records::event::Verdict;
+use hawiz_core::terms::Terms;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +54,8 @@ pub struct RunReport {
     pub loss: Vec<String>,
     pub times: Times,
     pub nodes: Vec<NodeState>,
+    #[serde(skip)]
+    pub terms: Terms,
     pub steps: Vec<StepReport>,
     pub skipped: Vec<Skipped>,
     /// What is left to do.
@@ -251,7 +254,7 @@ impl RunReport {
         ];
         rows.extend(self.why.iter().map(|why| ("Ended because", why.clone())));
         rows.extend(self.time_rows());
-        rows.extend(self.nodes.iter().map(|n| (n.node.as_str(), n.state.clone())));
+        rows.extend(self.nodes.iter().map(|n| (n.node.as_str(), self.terms.state(&n.state))));
         rows
     }
 

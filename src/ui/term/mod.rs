@@ -105,7 +105,7 @@ impl View for TermView {
             self.lines.fold(plan, self.series);
         }
         self.lines.identity.clone_from(&plan.identity);
-        self.lines.terms = super::roles::Terms::of(plan);
+        self.lines.terms = hawiz_core::terms::Terms::of(plan);
         self.service = ServiceClock::new(plan);
         if let Some(service) = &mut self.service {
             earlier.iter().for_each(|record| service.record(record));

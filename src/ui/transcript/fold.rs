@@ -6,7 +6,7 @@ use crate::ui::Series;
 use crate::ui::bookkeeping::is_bookkeeping;
 use crate::ui::labels::node_of_event;
 use crate::ui::layout::{count, merge_titles};
-use crate::ui::roles::name_width;
+use crate::ui::node_rows::label_width;
 use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::records::event::{AnsweredBy, Event, Outcome};
 use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
@@ -78,7 +78,7 @@ impl Fold {
             cleans: plan.target.clone().filter(|_| deactivates),
             target: plan.target.clone(),
             told_later: plan.source().filter(|node| series.names_standbys && plan.is_source(node)).map(String::from),
-            name_width: name_width(plan.nodes.iter().filter(|_| series.names_standbys).map(|node| node.name.as_str())),
+            name_width: if series.names_standbys { label_width(plan) } else { 0 },
             has_progress,
             ..Fold::default()
         }

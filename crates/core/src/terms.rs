@@ -1,12 +1,6 @@
-//! The roles of nodes on a screen. Events call a node "active" or "inactive"; a database has a primary and standbys.
+//! What texts for people call the roles of nodes. Events and JSON say "active" and "inactive"; a database has a primary.
 
-use super::layout::wrap;
-use super::{Emphasis, Style};
-use hawiz_core::escape::{display_width, escape_line as harmless};
-use hawiz_core::plan::Plan;
-
-/// A longer name of a node does not move the column of the other rows.
-const MAX_NAME: usize = 20;
+use crate::plan::Plan;
 
 /// The kind of system, which decides what its roles are called.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -17,8 +11,21 @@ pub enum Terms {
 }
 
 impl Terms {
+    /// A playbook with a probe is that of a database.
+    pub fn new(has_probe: bool) -> Terms {
+        if has_probe { Terms::Database } else { Terms::Service }
+    }
+
     pub fn of(plan: &Plan) -> Terms {
-        if plan.probe().is_some() { Terms::Database } else { Terms::Service }
+        Terms::new(plan.probe().is_some())
+    }
+
+    /// The role of the node that serves, in a table.
+    pub fn role(self) -> &'static str {
+        match self {
+            Terms::Service => "active",
+            Terms::Database => "primary",
+        }
     }
 
     /// Completes "db1 is".
@@ -47,9 +54,10 @@ impl Terms {
 
     /// A node's state in the event `run-finished`. An inactive server may be stopped, so it is not called a standby.
     pub fn state(self, state: &str) -> String {
-        match (self, first_word(state)) {
-            (Terms::Database, ("active", rest)) => format!("primary{rest}"),
-            (Terms::Database, ("inactive", rest)) => format!("not the primary{rest}"),
+        // Scripts compare these states, so the event keeps its words.
+        match first_word(state) {
+            ("active", rest) => format!("{}{rest}", self.role()),
+            ("inactive", rest) => format!("{}{rest}", self.inactive()),
             _ => state.into(),
         }
     }
@@ -57,24 +65,6 @@ impl Terms {
 
 fn first_word(text: &str) -> (&str, &str) {
     text.split_at(text.find(|c: char| !c.is_alphabetic()).unwrap_or(text.len()))
-}
-
-/// The width of the column of names.
-pub fn name_width<'a>(names: impl IntoIterator<Item = &'a str>) -> usize {
-    names.into_iter().map(|name| display_width(&harmless(name))).max().unwrap_or(0).min(MAX_NAME)
-}
-
-/// One node of a result. `column` is a [`name_width`].
-pub fn node_row(name: &str, state: &str, column: usize, emphasis: Option<Emphasis>, style: &Style) -> Vec<String> {
-    let name = harmless(name);
-    let indent = column.max(display_width(&name)) + 4;
-    let lines = wrap(&harmless(state), style.width.saturating_sub(indent)).into_iter().enumerate();
-    let row = |(number, line): (usize, String)| {
-        let name = if number == 0 { name.as_ref() } else { "" };
-        let line = emphasis.map_or(line.clone(), |emphasis| style.paint(emphasis, &line));
-        format!("  {name}{}{line}", " ".repeat(indent - 2 - display_width(name)))
-    };
-    lines.map(row).collect()
 }
 
 #[cfg(test)]
@@ -92,11 +82,5 @@ mod tests {
             assert_eq!(Terms::Database.state(state), of_database);
             assert_eq!(Terms::Service.state(state), state);
         }
-    }
-
-    #[test]
-    fn a_long_state_continues_in_its_column() {
-        let rows = node_row("a", "standby: follows bbb", name_width(["a", "bbb"]), None, &Style::plain(23, false));
-        assert_eq!(rows, ["  a    standby: follows", "       bbb"]);
     }
 }
