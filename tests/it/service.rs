@@ -228,7 +228,7 @@ fn a_check_that_fails_before_the_failover_cannot_fail_it() {
     // A firewall that only the target has is a failure.
     cluster.site("");
     put(&cluster, "a/blocked");
-    says(cluster.hawiz(&["failover", "--yes"]).exits_with(6), "the service answers only on its own node");
+    says(cluster.hawiz(&["failover", "--yes"]).exits_with(6), "the service answers locally, but a remote check failed");
 }
 
 #[test]

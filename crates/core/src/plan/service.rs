@@ -27,7 +27,7 @@ pub struct ServiceChecks {
 pub enum Reach {
     No,
     Unknown,
-    /// It answers on its own node, and to no other one.
+    /// It answers on its own node. The check failed from another node, and passed from none.
     Local,
     Yes,
 }
@@ -46,7 +46,7 @@ impl ServiceAnswer {
         let what = match self.reach {
             Reach::No => "the service does not answer",
             Reach::Unknown => "the service state is unknown",
-            Reach::Local => "the service answers only on its own node",
+            Reach::Local => "the service answers locally, but a remote check failed",
             Reach::Yes => "the service answers",
         };
         format!("{what}: {}", self.evidence)
