@@ -92,7 +92,7 @@ _my_warn_of_start() {
 # _my_is_prompt: fails for a standby that is kept behind on purpose.
 _my_is_prompt() {
   [ "$link_delay" -gt "$max_lag" ] || return 0
-  echo "$node is a delayed standby (MASTER_DELAY = $link_delay), so its promotion may wait that many seconds. Choose another node" >&2
+  echo "$node is a delayed standby (MASTER_DELAY = $link_delay), so its promotion may wait that many seconds. Choose another standby if there is one" >&2
   return 1
 }
 

@@ -23,7 +23,7 @@ _my_has_no_own_writes() {
   my_is standby >/dev/null || _node_skip "$node is not read-only"
   my_own=$(_my_unshared_writes) || { [ $? = 3 ] || return 126; _node_skip "no other node can confirm what $node has written"; }
   [ -n "$my_own" ] || return 0
-  echo "$node has transactions of its own (errant GTID $my_own), so its data may differ. Choose another node, or override this check" >&2
+  echo "$node has transactions of its own (errant GTID $my_own), so its data may differ. Choose another standby if there is one, or override this check" >&2
   return 1
 }
 

@@ -48,7 +48,7 @@ _rp_has_no_own_writes() {
   ms_why=$(_ms_has_no_own_writes 2>&1) || ms_code=$?
   [ "$ms_code" != 0 ] || { printf %s "$ms_why" >&2; return 0; }
   [ "$ms_io" != Yes ] || [ "$(_ms_there "$ms_host" "select @@read_only" 2>/dev/null)" != 0 ] || _node_skip "another check asks the source"
-  echo "$ms_why. Choose another node, or override this check" >&2
+  echo "$ms_why. Choose another standby if there is one, or override this check" >&2
   return "$ms_code"
 }
 
