@@ -474,11 +474,14 @@ fn signs_of_life_are_checked_in_parallel() {
     let more = "  [[activate.step]]\n  name = \"Take it\"\n  run.ip-add = { address = \"192.0.2.9\", prefix = 24, dev = \"eth0\" }\n";
     cluster.playbook(&format!("{}{more}", two_nodes::PLAYBOOK));
     add_program(&cluster, "ip", "case $* in *link*) echo '2: eth0: <UP> state UP' ;; esac\n");
-    let waits = "rm -f \"$W/pinged\"; echo $$ >\"$W/asks.new\"; mv \"$W/asks.new\" \"$W/asks\"; until test -e \"$W/pinged\"; do sleep 0.02; done";
+    // Each stand-in gives up after about a minute, because the run may end while it waits.
+    let wait_for = |it: &str| format!("n=0; until {it}; do n=$((n + 1)); test $n -lt 3000 || exit 2; sleep 0.02; done");
+    let asks = "rm -f \"$W/pinged\"; echo $$ >\"$W/asks.new\"; mv \"$W/asks.new\" \"$W/asks\"";
+    let waits = format!("{asks}; {}", wait_for("test -e \"$W/pinged\""));
     add_program(&cluster, "arping", &format!("case $* in -V) echo 'arping from iputils'; exit 0 ;; esac\n{waits}\n"));
     // Somebody answers only while the other question is still open.
-    let pings = "until kill -0 \"$(cat \"$W/asks\")\"; do sleep 0.02; done; : >\"$W/pinged\"\n";
-    add_program(&cluster, "ping", pings);
+    let pings = format!("{}; : >\"$W/pinged\"\n", wait_for("kill -0 \"$(cat \"$W/asks\")\""));
+    add_program(&cluster, "ping", &pings);
     cluster.hawiz(UNPLANNED).exits_with(6).prints("a was fenced, but it shows a sign of life: 192.0.2.1 answers ping");
 }
 
