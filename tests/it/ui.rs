@@ -258,7 +258,9 @@ fn a_gate_promises_a_change_with_a_condition_only_if_that_is_true() {
         QuestionRenderer { width: 80, ascii: true }.gate(&plan, &plan.stages[0], &looks).short.join("\n")
     };
     assert!(drawn(None).contains("Restore the name, if needed"), "{}", drawn(None));
+    assert!(drawn(None).contains("At most 1 change, can be undone"), "{}", drawn(None));
     let certain = drawn(Some(LookAnswer::Yes));
+    assert!(!certain.contains("At most"), "{certain}");
     assert!(certain.contains("Restore the name") && !certain.contains("if needed"), "{certain}");
 }
 

@@ -70,6 +70,12 @@ impl<'a> GateStage<'a> {
     fn is_unlikely(&self, step: &Step) -> bool {
         self.steps.iter().any(|(other, status)| other.instance == step.instance && *status == StepStatus::NotYet)
     }
+    /// Unlike a plan, a gate relies on the answer to a condition, because the stage is about to run.
+    fn certainty(&self, step: &Step) -> Certainty {
+        let condition = self.looks.one(&step.instance, LookPurpose::When);
+        let applies = step.when.is_none() || condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes);
+        if applies && !self.is_unlikely(step) { Certainty::Certain } else { Certainty::IfNeeded }
+    }
     fn title(&self, step: &Step) -> String {
         title(&step.title, self.plan, Some(self.looks))
     }
@@ -218,10 +224,7 @@ impl QuestionRenderer {
         } else {
             String::new()
         };
-        let condition = looks.one(&step.instance, LookPurpose::When);
-        let is_certain = step.when.is_none() || condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes);
-        let certainty = if is_certain && !gate.is_unlikely(step) { Certainty::Certain } else { Certainty::IfNeeded };
-        let mut left = format!("  {} {node}{}{}", m.change, gate.title(step), certainty.mark());
+        let mut left = format!("  {} {node}{}{}", m.change, gate.title(step), gate.certainty(step).mark());
         if matches!(&step.what, StepKind::Change(change) if change.tty) {
             left += &format!(" ({})", terminal_note(plan, step));
         }
@@ -247,7 +250,7 @@ impl QuestionRenderer {
         for step in &changes {
             match step.undo() {
                 Some(Undo::NoReturn(why)) => {
-                    let mark = if gate.is_unlikely(step) { Certainty::IfNeeded.mark() } else { "" };
+                    let mark = gate.certainty(step).mark();
                     final_changes.push(format!("  POINT OF NO RETURN: {}{mark}: {}", gate.title(step), harmless(why)));
                 }
                 Some(Undo::Manual(_)) if step.exclusive && gate.plan.is_replicated() => {
@@ -258,7 +261,8 @@ impl QuestionRenderer {
                 _ => {}
             }
         }
-        let at_most = if changes.iter().any(|step| gate.is_unlikely(step)) { "At most " } else { "" };
+        let is_certain = changes.iter().all(|step| gate.certainty(step) == Certainty::Certain);
+        let at_most = if is_certain { "" } else { "At most " };
         let number = format!("{at_most}{}", count(changes.len(), "change", "changes"));
         let text = match (changes.len(), final_changes.len() + staying.len()) {
             (0, _) => return Vec::new(),
