@@ -283,6 +283,17 @@ fn a_live_drill_announces_only_the_questions_that_it_will_ask() {
 }
 
 #[test]
+fn a_live_drill_names_a_certain_question_after_a_conditional_one() {
+    use hawiz_core::plan::{Gate, drill::Drill};
+    let question = |id, title| stage(id, title, None, Gate::Ask, Vec::new());
+    let mut plan = bare(vec![question("p/s", "Perhaps"), question("p/t", "Confirm")]);
+    plan.drill = Some(Drill::There);
+    plan.stages[0].when = Some(look("is_down"));
+    let drawn = QuestionRenderer { width: 200, ascii: true }.failover(&plan, 0, &Observations::default(), &[]);
+    assert!(drawn.short[0].contains("`Confirm` is asked both times."), "{:#?}", drawn.short);
+}
+
+#[test]
 fn questions_say_what_happened_and_what_stands() {
     let plan = plan();
     let looks = seen();

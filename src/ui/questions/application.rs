@@ -1,7 +1,7 @@
 //! The one question for the systems of an application: all their changes, in the order in which they are made.
 
 use super::QuestionRenderer;
-use super::failover::{Row, consequences, own_question, remaining_changes, without_repeats};
+use super::failover::{Row, downtime, drill_notice, own_questions, remaining_changes, without_repeats};
 use super::gate::GateText;
 use crate::ui::layout::wrap_indented;
 use crate::ui::plan::remaining_text;
@@ -69,9 +69,10 @@ impl QuestionRenderer {
     pub fn application(&self, systems: &[Asked], earlier: &[Duration]) -> GateText {
         let plans = Vec::from_iter(systems.iter().map(|system| system.plan));
         let last = systems.iter().rfind(|system| system.plan.failover.is_some());
-        let asked = systems.iter().find_map(|system| own_question(system.plan, system.looks));
-        let outage = last.map(|system| consequences(system.plan, system.looks.was_down, earlier, asked));
-        let mut short = wrap_indented(&harmless(&(subject(&plans) + outage.as_deref().unwrap_or("."))), self.width);
+        let asked = systems.iter().flat_map(|system| own_questions(system.plan, system.looks));
+        let back = last.map(|system| drill_notice(system.plan, asked)).unwrap_or_default();
+        let outage = last.map(|system| downtime(system.plan, system.looks.was_down, earlier)).unwrap_or_default();
+        let mut short = wrap_indented(&harmless(&format!("{}{back}.{outage}", subject(&plans))), self.width);
         let looks = Vec::from_iter(systems.iter().map(|system| with_early_values(system.plan, system.looks)));
         let (mut rows, mut view) = (Vec::new(), Vec::new());
         for (at, (Asked { plan, stage, .. }, looks)) in systems.iter().zip(&looks).enumerate() {

@@ -14,6 +14,7 @@ use crate::ui::short::{Known, in_columns};
 use crate::ui::{Observations, Style};
 use hawiz_control::certainty::Certainty;
 use hawiz_core::escape::{display_width, escape_line as harmless};
+use hawiz_core::plan::drill::Drill;
 use hawiz_core::plan::{Gate, Plan, Stage, Step, Undo};
 use hawiz_core::records::event::PeerStatus;
 use std::time::Duration;
@@ -90,46 +91,51 @@ impl Row<'_> {
 fn headline(plan: &Plan, looks: &Observations, earlier: &[Duration]) -> String {
     let (from, to) = (plan.source().unwrap_or_default(), plan.target.as_deref().unwrap_or("another node"));
     let lost = if plan.lost_node().is_some() { format!(", with {from} treated as lost") } else { String::new() };
-    let rest = consequences(plan, looks.was_down, earlier, own_question(plan, looks));
-    format!("Fail over from {from} to {to}{lost}{rest}")
+    let back = drill_notice(plan, own_questions(plan, looks));
+    format!("Fail over from {from} to {to}{lost}{back}.{}", downtime(plan, looks.was_down, earlier))
 }
 
-/// The first stage whose gate is asked whatever the operator has answered before.
-pub(super) fn own_question<'p>(plan: &'p Plan, looks: &Observations) -> Option<&'p Stage> {
-    plan.stages.iter().filter(|stage| !stage_skipped(stage, Some(looks))).find(|stage| match stage.gate {
+/// The stages whose gates are asked whatever the operator has answered before.
+pub(super) fn own_questions<'p>(plan: &'p Plan, looks: &Observations) -> impl Iterator<Item = &'p Stage> {
+    plan.stages.iter().filter(move |stage| !stage_skipped(stage, Some(looks))).filter(|stage| match stage.gate {
         Gate::Open => false,
         Gate::Ask => !stage.steps.iter().any(Step::is_change),
         _ => true,
     })
 }
 
-/// The rest of the headline. `asked` is an [`own_question`].
-pub(super) fn consequences(plan: &Plan, is_down: bool, earlier: &[Duration], asked: Option<&Stage>) -> String {
+/// What a live drill adds to the headline, without the last full stop. `asked` are the [`own_questions`].
+pub(super) fn drill_notice<'p>(plan: &Plan, asked: impl Iterator<Item = &'p Stage>) -> String {
+    if plan.drill != Some(Drill::There) {
+        return String::new();
+    }
+    let is_conditional = |stage: &Stage| stage.when.is_some() || stage.done.is_some();
+    // The first question that is certain, or else the first one.
+    let questions = match asked.min_by_key(|stage| is_conditional(stage)) {
+        Some(stage) if is_conditional(stage) => format!("`{}` may be asked each time", stage.title),
+        Some(stage) => format!("`{}` is asked both times", stage.title),
+        None => "This answer covers both failovers".into(),
+    };
+    let cost = if plan.exclusive { ": two outages" } else { "" };
+    format!(", AND BACK{cost}. {questions}")
+}
+
+/// The last sentence of the headline, with a leading space. Empty if several nodes may be active.
+pub(super) fn downtime(plan: &Plan, is_down: bool, earlier: &[Duration]) -> String {
     let mut sorted = earlier.to_vec();
     sorted.sort();
     let target = plan.rto.map(|rto| format!("target {}", time_span(rto)));
     let last = earlier.first().filter(|_| earlier.len() > 1).map(|last| format!("last time {}", time_span(*last)));
     let notes: Vec<String> = last.into_iter().chain(target).collect();
     let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join("; ")) };
-    let outage = match sorted.get(sorted.len() / 2) {
+    match sorted.get(sorted.len() / 2) {
         _ if !plan.exclusive => String::new(),
         // The earlier times begin with the stop of the service, so they would understate an outage that has already begun.
         _ if is_down && plan.lost_node().is_none() => " The service is already down.".into(),
         Some(usual) if plan.lost_node().is_none() => format!(" Expected downtime: {}{notes}.", time_span(*usual)),
         Some(usual) => format!(" Expected further downtime: {}{notes}.", time_span(*usual)),
         None => format!(" Expected downtime: not measured yet{notes}."),
-    };
-    if plan.drill == Some(hawiz_core::plan::drill::Drill::There) {
-        let cost = if plan.exclusive { ": two outages" } else { "" };
-        return match asked {
-            Some(stage) if stage.when.is_some() || stage.done.is_some() => {
-                format!(", AND BACK{cost}. `{}` may be asked each time.{outage}", stage.title)
-            }
-            Some(stage) => format!(", AND BACK{cost}. `{}` is asked both times.{outage}", stage.title),
-            None => format!(", AND BACK{cost}. This answer covers both failovers.{outage}"),
-        };
     }
-    format!(".{outage}")
 }
 
 /// The changes that the run may still make, and how certain each is.
