@@ -8,6 +8,7 @@ from typing import ClassVar
 
 from tests.system.contract.hosts import in_parallel
 from tests.system.contract.states import OF_A_NODE, Fault, Space
+from tests.system.contract.subjects import postgres
 from tests.system.contract.subjects.subject import TIMEOUT, Repair, Subject
 
 LOG_RETENTION = 1000
@@ -18,7 +19,7 @@ UNAPPLIED = "from logdb where not applied"
 
 
 def psql(statement: str) -> str:
-    return f"cd / && runuser -u postgres -- psql -qAtX -d opennebula -c '{statement}'"
+    return postgres.psql(statement, database="opennebula")
 
 
 class Transport(xmlrpc.client.Transport):

@@ -10,7 +10,7 @@ from tests.system.contract.states import OF_A_GUARD, Fault, Space
 from tests.system.contract.subjects.database import NEW_PASSWORD, OF_A_PRIMARY, OF_A_STANDBY, Database
 from tests.system.contract.subjects.subject import TIMEOUT, Lock, Repair
 
-PSQL = "cd /; runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -XAtq -v ON_ERROR_STOP=1 -d xcatdb"
+PSQL = "cd /; runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -XAtq -v ON_ERROR_STOP=1"
 RELOAD = "select pg_reload_conf()"
 
 
@@ -71,10 +71,10 @@ class Postgres(Database):
         """A change of a table waits for a dump. Behind it wait the clients of a primary, or the replay of a standby."""
         dump = "set application_name = pg_dump; begin; lock written in access share mode; select pg_backend_pid();"
         self.hosts.on(node, psql("alter system set max_standby_streaming_delay = -1", RELOAD))
-        holder = self.open_session(node, PSQL, dump)
-        self.open_session(active, PSQL, "select pg_backend_pid(); alter table written add note text;")
+        holder = self.open_session(node, psql(), dump)
+        self.open_session(active, psql(), "select pg_backend_pid(); alter table written add note text;")
         if node == active:
-            self.open_session(node, PSQL, "select pg_backend_pid(); insert into written values (-2);")
+            self.open_session(node, psql(), "select pg_backend_pid(); insert into written values (-2);")
         end = f"select pg_terminate_backend(pid) from pg_stat_activity where pid = {holder} and application_name = 'pg_dump'"
         return Lock(holder, lambda: self.send_statement(node, end))
 
@@ -110,5 +110,5 @@ class Postgres(Database):
         return None
 
 
-def psql(*statements: str) -> str:
-    return PSQL + "".join(f" -c {shlex.quote(statement)}" for statement in statements)
+def psql(*statements: str, database: str = "xcatdb") -> str:
+    return f"{PSQL} -d {database}" + "".join(f" -c {shlex.quote(statement)}" for statement in statements)
