@@ -55,7 +55,7 @@ _node_port_holders() {
   for surv_port in $1; do
     case $surv_port in *:*) surv_names=${surv_port#*:} surv_options=-tu ;; *) surv_names='.*' surv_options=-t ;; esac
     surv_port=${surv_port%%:*}
-    grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$surv_port") 0+:0000 " /proc/net/tcp /proc/net/tcp6 /proc/net/udp /proc/net/udp6 || continue
+    _node_has_listener "$surv_options" "$surv_port" || continue
     surv_rows=$(ss -Hlnp "$surv_options" "sport = :$surv_port") || return
     # shellcheck disable=SC2086
     printf '%s\n' "$surv_rows" | awk -v "port=$surv_port" -v "names=$surv_names" -v "own= * 0.0.0.0 :: $(_node_addresses_of $2) " '{
@@ -65,6 +65,13 @@ _node_port_holders() {
         if (name ~ "^(" names ")$") print pid + 0, "port", "listens on port " port
       } }' | sort -nu
   done
+}
+
+# _node_has_listener -t|-tu PORT: without the search for its process. The kernel needs 10 ms for each table of TCP in /proc, which counts
+# during an outage.
+_node_has_listener() {
+  if surv_rows=$(ss -Hln "$1" "sport = :$2" 2>/dev/null); then [ -n "$surv_rows" ]; return; fi
+  grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$2") 0+:0000 " /proc/net/tcp /proc/net/tcp6 /proc/net/udp /proc/net/udp6
 }
 
 # _node_addresses_of HOST...: prints their IP addresses in one line.
@@ -78,7 +85,9 @@ _node_data_writers() {
     # The folder may be on a share that hangs.
     surv_folder=$(timeout 3 readlink -m "$surv_folder" || printf '%s\n' "$surv_folder")
     command -v find >/dev/null || exit 126
-    find /proc/[0-9]*/fd -maxdepth 1 -lname "$(printf '%s\n' "${surv_folder%/}" | sed 's/[][*?\\]/\\&/g')/*" -perm -u=w -printf '%p %l\n' 2>/dev/null |
+    surv_pattern=${surv_folder%/}
+    case $surv_pattern in *[][*?\\]*) surv_pattern=$(printf '%s\n' "$surv_pattern" | sed 's/[][*?\\]/\\&/g') ;; esac
+    find /proc/[0-9]*/fd -maxdepth 1 -lname "$surv_pattern/*" -perm -u=w -printf '%p %l\n' 2>/dev/null |
       while read -r surv_link surv_path; do
         case ${surv_path#"$surv_folder"} in
           */log/* | */logs/* | *[._-]log | *.pid | *.lock | *.lck | */.*.sw? | */nohup.out | */.hawiz/*) [ -n "${surv_any_file-}" ] || continue ;;

@@ -5,6 +5,7 @@ _sv_processes() {
   [ $# != 0 ] || return 0
   sv_groups=$(systemctl show -p ControlGroup "$@" 2>/dev/null) || sv_groups=
   [ -n "$sv_groups" ] || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
+  case $sv_groups in *ControlGroup=/?*) ;; *) return 0 ;; esac
   printf '%s\n' "$sv_groups" | sed -n 's|^ControlGroup=\(/..*\)|\1|p' | while IFS= read -r sv_group; do
     find "/sys/fs/cgroup$sv_group" "/sys/fs/cgroup/systemd$sv_group" -name cgroup.procs -exec cat {} + 2>/dev/null || :
   done | sort -u
@@ -80,6 +81,7 @@ _sv_program_in() {
 
 # _sv_web_applications UNIT...: prints `URL-PATH<tab>FOLDER` for what Apache or nginx serves, if it is among them.
 _sv_web_applications() {
+  case $* in *apache2* | *httpd* | *nginx*) ;; *) return 0 ;; esac
   for sv_unit; do
     case ${sv_unit%.service} in
       apache2 | httpd | nginx) cat "/etc/${sv_unit%.service}"/conf-enabled/* "/etc/${sv_unit%.service}"/sites-enabled/* \

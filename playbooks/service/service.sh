@@ -93,8 +93,9 @@ _sv_reaches_its_application() {
 # The stop of an init script, or of a unit with KillMode=process, does not wait for its processes.
 # shellcheck disable=SC2086 # Names of units.
 _sv_units_have_ended() {
-  ! _sv_is_here || _node_skip "a unit of the service runs"
   sv_pids=$(_sv_processes $units) || return 126
+  [ -n "$sv_pids" ] || return 0
+  ! _sv_is_here || _node_skip "a unit of the service runs"
   _node_have_ended "$sv_pids" "$port" "$vip ${node_address-}"
 }
 

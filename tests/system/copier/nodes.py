@@ -21,6 +21,7 @@ shift
 exec unshare -rm sh -ec 'for place in srv run var/lib root; do mount --bind "$0/$place" "/$place"; done; cd /; exec "$@"' "$at" "$@"
 """
 SSH = """#!/bin/sh
+[ "$1" != -G ] || exit 0
 while [ "${1#node-}" = "$1" ]; do shift; done
 to=${1#node-} top=${0%/bin/*}
 shift
@@ -36,7 +37,7 @@ def program(release: str = "") -> str:
     if release:
         return gzip.decompress((stored(release) / "service/copier.gz").read_bytes()).decode()
     others = {"state.sh", "snapshots.sh", "btrfs.sh", "zfs.sh"}
-    parts = [SOURCES / "state.sh", SOURCES.parent / "authorized_keys.sh", SOURCES.parent / "library/disk.sh"]
+    parts = [SOURCES / "state.sh", *(SOURCES.parent / name for name in ("authorized_keys.sh", "key_exchange.sh", "library/disk.sh"))]
     parts += [part for part in sorted(SOURCES.rglob("*.sh")) if part.name not in others]
     return "".join(part.read_text() for part in parts) + 'main "$@"\n'
 

@@ -21,7 +21,7 @@ macro_rules! parts {
 
 /// `state` comes first: it has the comment for operators, and reads the settings.
 const COMMON: &[&str] = parts!("state" "decisions" "folders" "roles" "keep" "use" "commands" "containers" "project" "pause" "drop_ins"
-    "send" "receive" "restore" "confine" "room" "reports" "../authorized_keys" "install" "main");
+    "send" "receive" "restore" "confine" "room" "reports" "../authorized_keys" "../key_exchange" "install" "main");
 const METHODS: [(&str, &[&str]); 3] = [
     (
         "rsync",

@@ -15,13 +15,14 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-const PARTS: [&str; 8] = [
+const PARTS: [&str; 9] = [
     include_str!("role_guard/state.sh"),
     include_str!("role_guard/peers.sh"),
     include_str!("role_guard/starts.sh"),
     include_str!("role_guard/address.sh"),
     include_str!("role_guard/watch.sh"),
     include_str!("role_guard/own_server.sh"),
+    include_str!("key_exchange.sh"),
     include_str!("authorized_keys.sh"),
     include_str!("role_guard/main.sh"),
 ];

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 
 # Sets `shell`: the command that reaches `peer`, without its address. A copy needs several commands, and the last
-# one is made without service, so they share a connection. CHANNEL names it; `none` shares nothing.
+# one is made without service, so they share a connection. CHANNEL names it; `none` is for a single question.
 connect() { # CHANNEL
   case $NL$peers in
     *"$NL$peer "*) address=$NL$peers address=${address#*"$NL$peer "} address=${address%%"$NL"*} ;;
@@ -10,7 +10,10 @@ connect() { # CHANNEL
   shell="ssh -F /dev/null -T -x -p $port -l $user -i $home/key -o IdentitiesOnly=yes -o BatchMode=yes -o LogLevel=ERROR"
   shell="$shell -o UserKnownHostsFile=$home/known_hosts -o GlobalKnownHostsFile=/dev/null -o StrictHostKeyChecking=yes"
   shell="$shell -o HostKeyAlias=$peer -o CheckHostIP=no -o ConnectTimeout=${connect_timeout:-10} -o ServerAliveInterval=5"
-  [ "$1" = none ] || shell="$shell -o ControlMaster=auto -o ControlPersist=30 -o ControlPath=$run/$1.$peer"
+  case $1 in
+    none) shell="$shell $(quick_key_exchange "$address")" ;;
+    *) shell="$shell -o ControlMaster=auto -o ControlPersist=30 -o ControlPath=$run/$1.$peer" ;;
+  esac
 }
 
 ask() {

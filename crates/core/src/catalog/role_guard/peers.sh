@@ -31,8 +31,10 @@ ask_guard() (
   # ssh refuses a key that a group may read, as Red Hat's are.
   install -m 600 "${identity%.pub}" "$folder/key"
   echo "$1 $key_type $public_key" >"$folder/known_hosts"
+  exchange=$(quick_key_exchange "$2")
   # A connection that stays would keep a pipe open.
-  echo "${3-}" | timeout 15 ssh -F /dev/null -T -x -p "$ssh_port" -l "$user" -i "$folder/key" -o IdentitiesOnly=yes -o BatchMode=yes \
+  echo "${3-}" | timeout 15 ssh -F /dev/null -T -x ${exchange:+"$exchange"} \
+    -p "$ssh_port" -l "$user" -i "$folder/key" -o IdentitiesOnly=yes -o BatchMode=yes \
     -o LogLevel=ERROR -o "UserKnownHostsFile=$folder/known_hosts" -o GlobalKnownHostsFile=/dev/null -o StrictHostKeyChecking=yes \
     -o "HostKeyAlias=$1" -o CheckHostIP=no -o ConnectTimeout=3 -o ControlMaster=auto -o "ControlPath=${channel:-none}" \
     -o "ControlPersist=$((${every:-0} + 30))" -o ServerAliveInterval=3 -- "$2" "$name" 2>"$folder/said" || {
