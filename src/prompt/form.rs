@@ -9,8 +9,7 @@ use super::{Answer, line_editor};
 use crate::ui::layout::{wrap_indented, wrap_table_row};
 use hawiz_core::escape::{display_width, escape_line, truncate};
 use rustix::termios::{self, OptionalActions, Termios};
-use std::cell::Cell;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The operator ended the questions: Esc, ^D, ^C or the end of input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,7 +103,7 @@ impl Terminal {
     /// A line that tells why nothing happens.
     pub fn notice(&self, text: &str) -> Notice {
         self.print(text);
-        Notice(Rc::new(Cell::new(self.can_show_list() && display_width(text) < self.width())))
+        Notice(Arc::new(Mutex::new(self.can_show_list() && display_width(text) < self.width())))
     }
 
     /// Asks until `parse` accepts the line. Its error says what is wrong, in one sentence.
@@ -149,20 +148,28 @@ fn interact(list: impl FnOnce() -> dialoguer::Result<Option<usize>>) -> Result<u
 
 /// See [`Terminal::notice`].
 #[derive(Clone)]
-pub struct Notice(Rc<Cell<bool>>);
+pub struct Notice(Arc<Mutex<bool>>);
 
 impl Notice {
+    /// The answers of nodes arrive on other threads than the question of a login.
+    fn is_shown(&self) -> MutexGuard<'_, bool> {
+        self.0.lock().expect("no thread panics while it holds the lock")
+    }
+
     /// Does nothing once it is removed.
     pub fn replace(&self, text: &str) {
-        let terminal = console::Term::stderr();
-        if self.0.get() && display_width(text) < terminal.size().1.into() {
-            let _ = terminal.clear_last_lines(1).and_then(|()| terminal.write_line(text));
+        let (terminal, is_shown) = (console::Term::stderr(), self.is_shown());
+        if *is_shown {
+            let text = escape_line(text);
+            let line = truncate(&text, usize::from(terminal.size().1).saturating_sub(1), "...");
+            let _ = terminal.clear_last_lines(1).and_then(|()| terminal.write_line(&line));
         }
     }
 
     /// Must be called before anything else is printed.
     pub fn remove(&self) {
-        if self.0.take() {
+        let mut is_shown = self.is_shown();
+        if std::mem::take(&mut *is_shown) {
             let _ = console::Term::stderr().clear_last_lines(1);
         }
     }

@@ -13,6 +13,7 @@ use hawiz_core::plan::{Node, Plan};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::shell::Value;
+use hawiz_core::terms::Terms;
 use hawiz_engine::inspect::{InspectOptions, Inspection, NodeState, inspect_with};
 use hawiz_nodes::secrets::environment_masker;
 use hawiz_nodes::session::{AnswerLimit, Fleet, SlowLogin};
@@ -25,6 +26,9 @@ const DEFAULT_TIMEOUT: u32 = 2;
 const LOST_NODE_WAIT: Duration = Duration::from_secs(1);
 /// It waits so long for a check that tells neither a role nor whether the service answers.
 const SLOW_CHECK_WAIT: Duration = Duration::from_secs(3);
+
+/// Gets a node and the words for its state, as soon as that is known.
+pub(crate) type OnAnswer<'a> = &'a (dyn Fn(&str, &str) + Sync);
 
 #[derive(Clone, Copy)]
 pub(crate) struct Reading {
@@ -106,10 +110,21 @@ impl Reading {
 
     /// The same with the pairs of `--override`.
     pub fn inspect_with(&self, plan: &Plan, fleet: &mut dyn NodeClient, options: InspectOptions) -> Inspection {
+        self.inspect_and_tell(plan, fleet, options, &|_, _| {})
+    }
+
+    /// The same for a caller that shows the answers itself.
+    pub fn inspect_and_tell(
+        &self,
+        plan: &Plan,
+        fleet: &mut dyn NodeClient,
+        options: InspectOptions,
+        on_answer: OnAnswer,
+    ) -> Inspection {
         let mut nodes = plan.inspected_nodes(options.proofs, true);
         nodes.retain(|node| node != "here");
-        let view = self.view(nodes);
-        let on_node = |node: &str, state: &NodeState| self.show(&view, node, state);
+        let (view, terms) = (self.view(nodes), Terms::of(plan));
+        let on_node = |node: &str, state: &NodeState| on_answer(node, self.show(&view, node, state, terms));
         let options = InspectOptions { all_nodes: true, on_node: &on_node, masker: environment_masker(), ..options };
         let inspection = inspect_with(plan, fleet, options);
         view.finish();
@@ -129,24 +144,26 @@ impl Reading {
                 Ok(_) => NodeState::Answered,
                 Err(unreachable) => NodeState::NoAnswer(unreachable.why()),
             };
-            self.show(view, &nodes[at].name, &state);
+            self.show(view, &nodes[at].name, &state, Terms::default());
         };
         let questions: Vec<NodeQuestions> = nodes.iter().map(question).collect();
         fleet.ask_nodes(&questions, &on_answer).into_iter().map(|answers| answers.greeting).collect()
     }
 
-    fn show(&self, view: &WaitingView, node: &str, state: &NodeState) {
+    /// Returns the words that it has shown.
+    fn show<'s>(&self, view: &WaitingView, node: &str, state: &'s NodeState, terms: Terms) -> &'s str {
         let symbols = self.style.symbols();
         let (ink, sign, words) = match state {
             NodeState::NoAnswer(why) => (Emphasis::Doubt, symbols.doubt, why.as_str()),
             NodeState::Answered => (Emphasis::Good, symbols.yes, "answered"),
-            NodeState::Known(PeerStatus::Active(_)) => (Emphasis::Good, symbols.yes, "active"),
-            NodeState::Known(PeerStatus::LookedAt) => (Emphasis::Dim, symbols.not_yet, "inactive"),
+            NodeState::Known(PeerStatus::Active(_)) => (Emphasis::Good, symbols.yes, terms.role()),
+            NodeState::Known(PeerStatus::LookedAt) => (Emphasis::Dim, symbols.not_yet, terms.inactive()),
             NodeState::Known(PeerStatus::CannotTell(why) | PeerStatus::Alive(why)) => {
                 (Emphasis::Doubt, symbols.doubt, why.as_str())
             }
             NodeState::Known(PeerStatus::Attested | PeerStatus::Fenced(_)) => (Emphasis::Dim, symbols.not_yet, "off"),
         };
         view.answered(node, &self.style.paint(ink, sign), words);
+        words
     }
 }

@@ -4,6 +4,7 @@ use super::clock::PlainClock;
 use super::login_prompts::{LoginPrompter, answers_from_environment};
 use super::readiness;
 use crate::load::{self, LoadedFiles};
+use crate::runner::reading::OnAnswer;
 use hawiz_control::precheck::{Precheck, Wanted, commands_of_advice};
 use hawiz_control::survey::{StoredRun, Survey};
 use hawiz_control::{Situation, reachable_nodes};
@@ -37,6 +38,7 @@ pub(crate) struct Inquiry<'a> {
     pub logins: &'a dyn Fn() -> LoginPrompter,
     pub wanted: Wanted<'a>,
     pub progress: &'a dyn Fn(&Plan),
+    pub on_answer: OnAnswer<'a>,
     pub is_for_first_menu: bool,
 }
 
@@ -46,6 +48,7 @@ impl Inquiry<'_> {
         logins: &answers_from_environment,
         wanted: &commands_of_advice,
         progress: &|_| {},
+        on_answer: &|_, _| {},
         is_for_first_menu: false,
     };
 

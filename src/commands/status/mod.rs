@@ -37,9 +37,8 @@ use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::shell::quote_text;
 use hawiz_core::suggestion::SuggestedCommand;
-use hawiz_engine::inspect::{Inspection, peer_checks, with_connect_limit};
+use hawiz_engine::inspect::{InspectOptions, Inspection, peer_checks, with_connect_limit};
 use serde_json::json;
-use std::collections::BTreeMap;
 
 /// The printed status of one site.
 struct PrintedStatus {
@@ -126,7 +125,10 @@ impl SystemStatus {
         let if_lost = with_connect_limit(plan, reading.limit.if_lost);
         let fleet = connect_fleet(plan, &loaded.site_folder, state_dir, (inquiry.logins)());
         let fleet = &mut reading.prepare(fleet).with_peer_checks(peer_checks(&if_lost));
-        let inspect = |client: &mut dyn NodeClient| reading.inspect(plan, client, true, BTreeMap::new());
+        let inspect = |client: &mut dyn NodeClient| {
+            let options = InspectOptions { proofs: true, ..Default::default() };
+            reading.inspect_and_tell(plan, client, options, inquiry.on_answer)
+        };
         let (mut situation, inspection) =
             survey((files, plan, &common.system_of(plan)), state_dir, fleet, Some(&if_lost), inspect);
         let mut members = reachable_nodes(plan, &inspection);

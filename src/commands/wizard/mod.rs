@@ -25,7 +25,9 @@ use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_playbook::sentences::Sentences;
+use std::collections::BTreeMap;
 use std::io::IsTerminal;
+use std::sync::Mutex;
 
 /// Whether an operator reads this screen and can answer.
 pub(super) fn has_operator(common: &GlobalArgs) -> bool {
@@ -56,10 +58,16 @@ pub(super) fn run(
         let notice = terminal(common)?.notice("Checking the nodes and the service ...");
         known.has_failover =
             site.systems.iter().filter_map(|system| system.playbook()).all(|playbook| playbook.has_failover());
+        let answers = Mutex::new(BTreeMap::new());
         let inquiry = Inquiry {
             logins: &|| logins.prompter(common, notice.clone()),
             wanted: &|situation| situation.commands_of_offer(&known),
             progress: &|plan| notice.replace(&format!("Checking whether `{}` would work ...", plan.procedure)),
+            on_answer: &|node, state| {
+                let mut answers = answers.lock().expect("no thread panics while it holds the lock");
+                answers.insert(node.to_string(), format!("{node}: {state}"));
+                notice.replace(&format!("Checking ... {}", Vec::from_iter(answers.values().cloned()).join("; ")));
+            },
             is_for_first_menu: std::mem::take(&mut is_first),
         };
         let overview = look(&site, &inquiry);

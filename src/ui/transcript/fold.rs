@@ -50,6 +50,8 @@ pub(super) struct Fold {
     announced: BTreeSet<String>,
     /// How many of them were already done, or had a false condition, after the operator had agreed to them.
     left_out: usize,
+    /// Title and node of each step that was done or not needed.
+    ended: BTreeSet<(String, String)>,
     /// The changes that no line has counted yet.
     changes: Vec<Made>,
     /// Steps that were not required, as the summary calls them.
@@ -95,8 +97,13 @@ impl Fold {
     }
 
     pub fn note(&mut self, event: &Event) {
-        if let Event::StepFinished { step, outcome: Outcome::Already | Outcome::Skipped(_), .. } = event {
-            self.left_out += usize::from(self.is_listed && self.announced.contains(step));
+        if let Event::StepFinished { step, title, node, outcome, .. } = event
+            && matches!(outcome, Outcome::Done | Outcome::Already | Outcome::Skipped(_))
+        {
+            // The question lists a change once, also if the plan has it twice.
+            let is_first = self.ended.insert((title.clone(), node.clone()));
+            let is_listed = self.is_listed && self.announced.contains(step);
+            self.left_out += usize::from(is_first && is_listed && *outcome != Outcome::Done);
         }
         match event {
             Event::GateAnswered { by, .. } | Event::GateAnsweredEarly { by, .. } => {
