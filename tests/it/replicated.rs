@@ -109,6 +109,21 @@ fn a_failover_that_leaves_no_standby_names_the_command_that_makes_one() {
 }
 
 #[test]
+fn the_result_of_a_failover_has_one_row_for_a_third_node() {
+    let cluster = cluster(PLAYBOOK);
+    let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).expect("our own file");
+    let c = format!("[nodes.c]\nvia = [\"env\", \"NODE=c\", \"sh\"]\nstate = \"{}/state/c\"\n", cluster.dir.display());
+    cluster.write_file("hawiz.toml", &(site + &c));
+    cluster.write_file("w/a/active", "");
+    cluster.write_file("w/b/follows", "no lag");
+    std::fs::create_dir(cluster.dir.join("w/c")).expect("our own folder");
+    cluster.write_file("w/c/follows", "no lag");
+    let said = cluster.hawiz(&["failover", "--to", "b", "--yes", "--output", "term"]).exits_with(0).out;
+    let rows = Vec::from_iter(said.lines().filter(|line| line.starts_with("  c  ")));
+    assert_eq!(rows, ["  c  standby: no lag"], "{said}");
+}
+
+#[test]
 fn a_primary_that_has_only_its_address_is_no_service() {
     let address =
         "[[inactive.step]]\nname = \"has no address\"\ncheck.sh = 'test ! -e \"$w/$node/address\"'\n[[standby]]";

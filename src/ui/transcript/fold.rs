@@ -35,6 +35,8 @@ pub(super) struct Fold {
     pub target: Option<String>,
     /// The source of a planned failover, if its role is told after the result.
     pub told_later: Option<String>,
+    /// The other nodes whose role is told after the result. Their row is left out if it says only "inactive".
+    pub bystanders: Vec<String>,
     /// The rows of the standbys, which follow the result, have this column of names.
     pub name_width: usize,
     /// Progress lines show each change while it runs.
@@ -80,6 +82,9 @@ impl Fold {
             cleans: plan.target.clone().filter(|_| deactivates),
             target: plan.target.clone(),
             told_later: plan.source().filter(|node| series.names_standbys && plan.is_source(node)).map(String::from),
+            bystanders: (plan.nodes.iter().map(|node| node.name.clone()))
+                .filter(|node| series.names_standbys && plan.source() != Some(node))
+                .collect(),
             name_width: if series.names_standbys { label_width(plan) } else { 0 },
             has_progress,
             ..Fold::default()

@@ -19,7 +19,13 @@ impl Transcript {
         }
         let shorten = |why: &String| self.active_reasons.iter().fold(why.clone(), |w, r| w.replace(r, ""));
         let why = why.as_ref().map(shorten);
-        let mut nodes = Vec::from_iter(nodes.iter().map(|(node, state)| (node.clone(), self.terms.state(state))));
+        let is_told_later = |(node, state): &(String, String)| {
+            *verdict == Verdict::Completed
+                && state == "inactive"
+                && self.fold.as_ref().is_some_and(|fold| fold.bystanders.contains(node))
+        };
+        let nodes = nodes.iter().filter(|row| !is_told_later(row));
+        let mut nodes = Vec::from_iter(nodes.map(|(node, state)| (node.clone(), self.terms.state(state))));
         let (mut skipped, mut next) = (skipped.clone(), next.clone());
         let (mut out, yes, width) = (Vec::new(), self.style.symbols().yes, self.style.width);
         if let Some(fold) = &mut self.fold {
