@@ -156,7 +156,7 @@ impl Reading {
         let (ink, sign, words) = match state {
             NodeState::NoAnswer(why) => (Emphasis::Doubt, symbols.doubt, why.as_str()),
             NodeState::Answered => (Emphasis::Good, symbols.yes, "answered"),
-            NodeState::Known(PeerStatus::Active(_)) => (Emphasis::Good, symbols.yes, terms.role()),
+            NodeState::Known(PeerStatus::Active(_)) => (Emphasis::Good, symbols.yes, terms.not_inactive()),
             NodeState::Known(PeerStatus::LookedAt) => (Emphasis::Dim, symbols.not_yet, terms.inactive()),
             NodeState::Known(PeerStatus::CannotTell(why) | PeerStatus::Alive(why)) => {
                 (Emphasis::Doubt, symbols.doubt, why.as_str())

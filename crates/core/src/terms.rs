@@ -28,6 +28,14 @@ impl Terms {
         }
     }
 
+    /// The state of a node that fails a check of `inactive`. A database's node does so too if it only holds the virtual IP.
+    pub fn not_inactive(self) -> &'static str {
+        match self {
+            Terms::Service => "active",
+            Terms::Database => "may be the primary",
+        }
+    }
+
     /// Completes "db1 is".
     pub fn active(self) -> &'static str {
         match self {
