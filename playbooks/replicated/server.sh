@@ -55,7 +55,7 @@ _rp_is_standby() {
   _rp_is standby >/dev/null || { echo "its server process is $rp_role"; return 1; }
   rp_address=$(_rp_noted follows)
   [ "${rp_address:-unknown}" != unknown ] || return 0
-  printf '%s\n' "$all_address" | awk -v "at=$rp_address" '$2 == at { name = $1 } END { print "recorded: standby of " (name == "" ? at : name) }'
+  printf '%s\n' "$all_address" | awk -v "at=$rp_address" '$2 == at { name = $1 } END { print "hawiz configured it to follow " (name == "" ? at : name) }'
 }
 
 # _rp_how_to_leave: prints how to end a server whose storage has failed. While it runs, it may still acknowledge writes.

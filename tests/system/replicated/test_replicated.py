@@ -173,7 +173,7 @@ def test_the_last_push_is_repeated_after_the_source_was_opened_again(pair):
 
 def test_status_marks_a_record_as_one(pair):
     pair.hawiz("failover", "--yes")
-    pair.hawiz("status", says="recorded: standby of b")
+    pair.hawiz("status", says="hawiz configured it to follow b")
 
 
 def test_push_brings_the_data(pair):
