@@ -81,12 +81,13 @@ _sv_program_in() {
 
 # _sv_web_applications UNIT...: prints `URL-PATH<tab>FOLDER` for what Apache or nginx serves, if it is among them.
 _sv_web_applications() {
-  case $* in *apache2* | *httpd* | *nginx*) ;; *) return 0 ;; esac
   for sv_unit; do
-    case ${sv_unit%.service} in
-      apache2 | httpd | nginx) cat "/etc/${sv_unit%.service}"/conf-enabled/* "/etc/${sv_unit%.service}"/sites-enabled/* \
-        "/etc/${sv_unit%.service}"/conf.d/*.conf 2>/dev/null || : ;;
-    esac
+    shift
+    case ${sv_unit%.service} in apache2 | httpd | nginx) set -- "$@" "/etc/${sv_unit%.service}" ;; esac
+  done
+  [ $# != 0 ] || return 0
+  for sv_unit; do
+    cat "$sv_unit"/conf-enabled/* "$sv_unit"/sites-enabled/* "$sv_unit"/conf.d/*.conf 2>/dev/null || :
   done | tr -d '";' | awk '$1 == "Alias" { print $2 "\t" $3 } $1 == "DocumentRoot" || $1 == "root" { print "/\t" $2 }' |
     sed -E '\,\t/usr/share/(javascript|doc|httpd|apache2|nginx)(/|$),d; s,/$,,'
 }
