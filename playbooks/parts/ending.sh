@@ -15,8 +15,8 @@ _part_track() {
   trap '_part_note_ending' EXIT
 }
 
-# Prints `PID port` for each process that listens.
-_part_listeners() { ss -Hltunp 2>/dev/null | grep -o 'pid=[0-9]*' | sed 's/pid=\(.*\)/\1 port/'; }
+# Prints `PID port` for each process that listens, also on a Unix socket.
+_part_listeners() { ss -Hltuxnp 2>/dev/null | grep -o 'pid=[0-9]*' | sed 's/pid=\(.*\)/\1 port/'; }
 
 # Prints `PID FILE` for each pid file in the usual places.
 _part_pid_files() {

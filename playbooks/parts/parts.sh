@@ -43,7 +43,7 @@ _part_runs() {
     return 0
   fi
   [ "$result" != stopped ] || return 1
-  echo "the check of $part ended with $result, so it may be running and unwell. If it is stopped, use a check that looks for its process" >&2
+  echo "the check of $part ended with $result, so it may still be running. If it is stopped, use a check that looks for its process" >&2
   [ -z "${needs_proof-}" ] || exit 126
 }
 

@@ -129,6 +129,14 @@ fn a_rollback_starts_a_crashed_source_and_fails_if_that_does_not_last() {
 }
 
 #[test]
+fn a_stop_that_has_failed_is_no_certain_outage() {
+    let cluster = TestCluster::new(&OPEN.replacen("run.sh = 'rm ", "run.sh = 'false; rm ", 1));
+    cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(0);
+    cluster.hawiz(&["failover", "--yes"]).exits_with(6);
+    cluster.hawiz(&["rollback", "--yes"]).exits_with(9).prints("down for at most");
+}
+
+#[test]
 fn without_inactive_activate_refuses_beside_an_active_peer() {
     let cluster = TestCluster::new(PLAIN);
     let activate = |node: &str, flag: &str| cluster.hawiz(&["activate", "--on", node, flag]);
@@ -183,6 +191,7 @@ fn a_failed_check_keeps_its_output_without_colours() {
     let cluster = TestCluster::new(&format!("{PLAIN}[[activate.step]]\nname = \"Test\"\n{check}\n"));
     cluster.hawiz(&["activate", "--on", "a", "--yes"]).exits_with(6).prints("green.conf:17\\ntest failed");
     cluster.hawiz(&["show", "--output", "term"]).prints("| green.conf:17\n");
+    cluster.hawiz(&["activate", "--on", "a", "--dryrun"]).exits_with(4).prints("green.conf:17 | test failed");
 }
 
 #[test]

@@ -277,7 +277,8 @@ fn a_rollback_verifies_the_source() {
     put(&cluster, "b/fails");
     put(&cluster, "a/mute");
     cluster.hawiz(&["failover", "--yes"]).exits_with(6);
-    says(cluster.hawiz(&["rollback", "--yes"]).exits_with(6), "everything was undone, but the service does not answer");
+    let rollback = cluster.hawiz(&["rollback", "--yes"]).exits_with(6).prints("did not restore the former state");
+    says(rollback, "everything was undone, but the service does not answer");
 }
 
 #[test]

@@ -123,14 +123,12 @@ fn spelt_out(step: &Step, own: &Plan) -> Step {
         StepKind::Manual(_) => Vec::new(),
     };
     let value = |name: &String| own.secrets.iter().find(|secret| secret.name == *name)?.value.clone();
-    for Stdin(parts) in commands.into_iter().filter_map(|command| command.stdin.as_mut()) {
-        for part in std::mem::take(parts) {
-            let known = if let StdinPart::Secret(name) = &part { value(name) } else { None };
-            match (parts.last_mut(), known.map_or(part, StdinPart::Text)) {
-                (Some(StdinPart::Text(before)), StdinPart::Text(more)) => before.0.extend(more.0),
-                (_, part) => parts.push(part),
-            }
-        }
+    let spell = |part: StdinPart| match &part {
+        StdinPart::Secret(name) => value(name).map_or(part, StdinPart::Text),
+        _ => part,
+    };
+    for stdin in commands.into_iter().filter_map(|command| command.stdin.as_mut()) {
+        *stdin = Stdin::from_iter(stdin.0.drain(..).map(spell));
     }
     step
 }

@@ -80,19 +80,6 @@ impl StateDirProblem {
     }
 }
 
-/// Why the plan must not make this node active: it has no place for a lock, so two runs could each activate a node. A disk that
-/// is full or has failed is no reason, because that is when a failover is needed.
-pub fn lacks_lock(plan: &Plan, node: &str, greeting: &Greeting) -> Option<String> {
-    let remedy = match greeting.state_problem.filter(|_| plan.activates && plan.target.as_deref() == Some(node))? {
-        StateDirProblem::ReadOnly => return None,
-        StateDirProblem::NotWritable if greeting.uid == 0 => return None,
-        StateDirProblem::NoSetsid => "Install util-linux there",
-        StateDirProblem::NoProc => "Mount /proc there",
-        _ => "Set `state` of that node in the site file to a folder on its own disk",
-    };
-    Some(format!("{node} cannot keep the lock that an activation needs: {}. {remedy}", greeting.unrecorded.as_ref()?))
-}
-
 /// Why the plan must not run over the session with this node: it moves the address that the session
 /// uses. `by`: the result of [`NodeClient::reached`]. A host name does not tell which address is in
 /// use, so the addresses are compared.

@@ -286,7 +286,7 @@ impl<'a> Inspector<'a> {
                     let address_conflict =
                         hawiz_core::node_client::cuts_itself_off(self.plan, node, &self.client.reached(node));
                     self.out.refused.extend(address_conflict);
-                    self.out.refused.extend(hawiz_core::node_client::lacks_lock(self.plan, node, &g));
+                    self.out.refused.extend(crate::nodes::greeting::lacks_lock(self.plan, node, &g));
                     let why = g.unrecorded.clone().filter(|_| self.plan.steps().any(changed));
                     self.out.unrecorded.extend(why.map(|why| (node.clone(), why)));
                     greeted.push((node.clone(), g));

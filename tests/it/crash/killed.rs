@@ -139,18 +139,16 @@ fn a_change_that_made_nothing_has_nothing_to_take_back() {
 }
 
 #[test]
-fn an_undo_that_fails_does_not_stop_the_others_and_is_over_when_somebody_has_done_it() {
+fn an_undo_that_fails_holds_the_earlier_ones_back_and_is_over_when_somebody_has_done_it() {
     let keeps = "name = \"Keep it\"\nrun.sh = 'echo kept >\"$w/a/kept\"'\ndone.sh = 'test -e \"$w/a/kept\"'\nundo.sh = 'exit 4'\n";
     let cluster = TestCluster::new(&one_node(&[MAKE, keeps]));
     cluster.write_one_node_site();
     cluster.hawiz(&GO).exits_with(0);
     cluster.hawiz(&["rollback", "--yes"]).exits_with(10).prints("exit 4");
-    assert_eq!(
-        (read_node_file(&cluster, "a/x"), read_node_file(&cluster, "a/kept").as_deref()),
-        (None, Some("kept\n"))
-    );
+    assert!(["a/x", "a/kept"].iter().all(|file| read_node_file(&cluster, file).is_some()));
     std::fs::remove_file(cluster.dir.join("w/a/kept")).expect("it is there");
     cluster.hawiz(&["rollback", "--yes"]).exits_with(9);
+    assert_eq!(read_node_file(&cluster, "a/x"), None);
 }
 
 #[test]

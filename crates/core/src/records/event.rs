@@ -189,13 +189,6 @@ impl Verdict {
 /// The lines of an output that the journal keeps.
 pub const TAIL_LINES: usize = 12;
 
-/// The end of an output, as the journal keeps it.
-pub fn last_lines(output: &str) -> String {
-    let output = crate::escape::without_codes(output.trim_matches('\n'));
-    let lines = Vec::from_iter(output.lines());
-    lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
-}
-
 /// How a node was proven inactive, or why it was not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -28,7 +28,7 @@ pub struct ServiceTime {
     /// The source was lost before the run, or a check of the service was false then. So the outage may have been longer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_least: bool,
-    /// hawiz did not run for a part of that time, so the service may have been back earlier.
+    /// The service may have answered for a part of that time: hawiz did not run then, or the stop of the source had failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_most: bool,
     /// The checks of the service have seen the outage. Otherwise its time is an estimate.
@@ -97,6 +97,8 @@ pub struct ServiceClock {
     was_impaired: bool,
     /// The last attempt was a change of the source, and has failed.
     has_stop_failed: bool,
+    /// Some change of the source has failed, so it may have served while the estimate counted.
+    may_have_served: bool,
     measurement: Measurement,
     /// The last invocation has ended with a service.
     is_finished: bool,
@@ -156,6 +158,7 @@ impl ServiceClock {
             ended: Vec::new(),
             lost_at: None,
             has_stop_failed: false,
+            may_have_served: false,
             was_impaired: false,
             is_unplanned: plan.lost_node().is_some(),
             measurement: Measurement::default(),
@@ -217,7 +220,10 @@ impl ServiceClock {
             }
             Event::Looked(look) if look.answer == LookAnswer::No => self.found_without_effect(&look.step, now),
             Event::AttemptFailed { step, never: true, .. } => self.not_given_up(step),
-            Event::AttemptFailed { step, .. } => self.has_stop_failed = self.of_source.contains(step),
+            Event::AttemptFailed { step, .. } => {
+                self.has_stop_failed = self.of_source.contains(step);
+                self.may_have_served |= self.has_stop_failed;
+            }
             Event::StepFinished { step, outcome, attempts, .. } => {
                 if *attempts == 0 {
                     self.not_given_up(step);
@@ -349,12 +355,15 @@ impl ServiceClock {
         }
         let down = clock.down_before() + clock.spans().1.map_or(Duration::ZERO, |since| between(since, now));
         let ms = |d: Duration| d.as_millis() as u64;
+        let at_least = clock.at_least() || clock.was_impaired;
         (!down.is_zero() || clock.is_measured()).then(|| ServiceTime {
             took_ms: ms(between(first_change, now)),
             down_ms: ms(down),
             still_down: clock.spans().1.is_some(),
-            at_least: clock.at_least() || clock.was_impaired,
-            at_most: clock.is_unseen || clock.was_reopened,
+            at_least,
+            at_most: clock.is_unseen
+                || clock.was_reopened
+                || clock.may_have_served && !clock.is_measured() && !at_least,
             measured: clock.is_measured() && !clock.is_unseen && !clock.was_reopened,
             target_ms: clock.rto.map(ms),
         })

@@ -227,6 +227,20 @@ pub const RUN_AS: &str = include_str!("run_as.sh");
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stdin(pub Vec<StdinPart>);
 
+impl FromIterator<StdinPart> for Stdin {
+    /// Joins adjacent texts, so that equal inputs have equal parts.
+    fn from_iter<I: IntoIterator<Item = StdinPart>>(parts: I) -> Self {
+        let mut joined: Vec<StdinPart> = Vec::new();
+        for part in parts {
+            match (joined.last_mut(), part) {
+                (Some(StdinPart::Text(before)), StdinPart::Text(more)) => before.0.extend(more.0),
+                (_, part) => joined.push(part),
+            }
+        }
+        Stdin(joined)
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StdinPart {

@@ -3,6 +3,7 @@
 //! Invariant: an attempt's result is an exit code, *certainly not started*, or unknown. It is never guessed.
 
 use super::launch::{self, Permit};
+use crate::run::reply::last_lines;
 use crate::{Context, EngineResult};
 use hawiz_core::escape::without_codes;
 use hawiz_core::node_client::{ClaimStatus, Refusal, StartResult, StepProgress, StepStart};
@@ -10,7 +11,6 @@ use hawiz_core::plan::Step;
 use hawiz_core::question::{Answer, Choice, Question};
 use hawiz_core::records::claim::Claim;
 use hawiz_core::records::event::Event;
-use hawiz_core::records::event::last_lines;
 use hawiz_core::signal::StopRequest;
 use std::time::Duration;
 

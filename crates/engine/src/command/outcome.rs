@@ -9,13 +9,14 @@ use super::{reboot, remaining};
 use crate::nodes::look::pause_before_retry;
 use crate::observe::restart_loop::UnitWatch;
 use crate::run::answers::Subject;
+use crate::run::reply::last_lines;
 use crate::run::reply::{LookResult, undecided_reason};
 use crate::{Context, EngineResult, Halt};
 use hawiz_core::catalog::NO_RETRY;
 use hawiz_core::escape::without_codes;
 use hawiz_core::node_client::ClaimStatus;
 use hawiz_core::plan::{Change, Look, LookAnswer, LookPurpose, Step, StepKind};
-use hawiz_core::records::event::{Event, Outcome, last_lines};
+use hawiz_core::records::event::{Event, Outcome};
 use hawiz_core::shell::Value;
 use std::time::Duration;
 

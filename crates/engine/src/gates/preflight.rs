@@ -14,6 +14,7 @@ use crate::checks::check::{self, refusal_text};
 use crate::checks::failure::{self, FailureAction};
 use crate::command::failed::Failure;
 use crate::command::finished;
+use crate::run::reply::printed_by;
 use crate::{Context, EngineResult, Halt};
 use hawiz_core::plan::{Check, OnFailure, Step, StepKind};
 use hawiz_core::records::event::{Event, Outcome, READY};
@@ -100,7 +101,8 @@ fn run_preflight_check(cx: &mut Context, step: &Step, check: &Check) -> EngineRe
         let nodes: Vec<&str> = results.iter().map(|(node, _)| node.as_str()).collect();
         let nodes = nodes.join(", ");
         if step.on_failure != OnFailure::Ask {
-            return Ok(Some(refusal_text(&cx.run.title(step), &nodes, &failure)));
+            let printed = printed_by(cx.run.plan, check, &results);
+            return Ok(Some(refusal_text(&cx.run.title(step), &nodes, &failure) + &printed));
         }
         if skip_after_refusal(cx, step, &nodes, failure.into())? {
             return Ok(None);

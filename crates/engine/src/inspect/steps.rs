@@ -2,7 +2,7 @@
 
 use super::{Inspector, PRECONDITION_DEADLINE};
 use crate::prints_as_before;
-use crate::run::reply::why_not_applicable;
+use crate::run::reply::{printed_by, why_not_applicable};
 use crate::{CheckFailure, LookResult, refusal_text};
 use hawiz_core::plan::{Check, Location, Look, LookAnswer, LookPurpose, OnFailure, Procedure, Stage, Step, StepKind};
 use hawiz_core::records::event::{IF_NEEDED, LookTaken, NOT_NEEDED};
@@ -316,7 +316,7 @@ impl<'a> Inspector<'a> {
                     LookAnswer::No => CheckFailure::False(evidence),
                     _ => CheckFailure::CannotTell(evidence),
                 };
-                self.refuse(step, refusal_text(title, &node, &failure));
+                self.refuse(step, refusal_text(title, &node, &failure) + &printed_by(self.plan, check, &results));
             }
         }
     }

@@ -7,7 +7,7 @@ use super::needed::needed_nodes;
 use crate::run::Run;
 use crate::{EngineResult, Halt};
 use hawiz_core::moving_address::Work;
-use hawiz_core::node_client::{Greeting, Unreachable, cuts_itself_off, lacks_lock};
+use hawiz_core::node_client::{Greeting, StateDirProblem, Unreachable, cuts_itself_off};
 use hawiz_core::plan::{Location, Step};
 use hawiz_core::records::event::Event;
 use hawiz_core::records::system_record::SystemRecord;
@@ -232,4 +232,17 @@ impl Nodes<'_> {
 
 fn is_changed_by_plan(run: &Run, node: &str) -> bool {
     run.plan.steps().any(|s| s.is_change() && run.resolve_location(&s.place).as_deref() == Some(node))
+}
+
+/// Why the plan must not make this node active: it has no place for a lock, so two runs could each activate a node. A disk that
+/// is full or has failed is no reason, because that is when a failover is needed.
+pub(crate) fn lacks_lock(plan: &hawiz_core::plan::Plan, node: &str, greeting: &Greeting) -> Option<String> {
+    let remedy = match greeting.state_problem.filter(|_| plan.activates && plan.target.as_deref() == Some(node))? {
+        StateDirProblem::ReadOnly => return None,
+        StateDirProblem::NotWritable if greeting.uid == 0 => return None,
+        StateDirProblem::NoSetsid => "Install util-linux there",
+        StateDirProblem::NoProc => "Mount /proc there",
+        _ => "Set `state` of that node in the site file to a folder on its own disk",
+    };
+    Some(format!("{node} cannot keep the lock that an activation needs: {}. {remedy}", greeting.unrecorded.as_ref()?))
 }

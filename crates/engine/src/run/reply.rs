@@ -2,8 +2,8 @@
 
 use hawiz_core::escape::without_codes;
 use hawiz_core::node_client::LookReply;
-use hawiz_core::plan::{Look, LookAnswer, LookPurpose, Procedure, Step};
-use hawiz_core::records::event::{LookTaken, Remark, last_lines};
+use hawiz_core::plan::{Check, Look, LookAnswer, LookPurpose, Plan, Procedure, Step};
+use hawiz_core::records::event::{LookTaken, Remark, TAIL_LINES};
 use hawiz_core::shell::{Value, missing_command};
 use std::time::Duration;
 
@@ -123,6 +123,21 @@ impl LookResult {
             (None, e) => e,
         }
     }
+}
+
+/// The end of an output, as the journal keeps it.
+pub(crate) fn last_lines(output: &str) -> String {
+    let output = without_codes(output.trim_matches('\n'));
+    let lines = Vec::from_iter(output.lines());
+    lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
+}
+
+/// What a check that refuses has printed, as the end of the refusal. A shipped script names its cause in its last line, but
+/// another program may name it earlier, as `nginx -t` does.
+pub(crate) fn printed_by(plan: &Plan, check: &Check, results: &[(String, LookResult)]) -> String {
+    let mut failed = results.iter().filter(|(_, result)| result.answer != LookAnswer::Yes && !plan.is_shipped());
+    let tail = failed.find_map(|(_, result)| result.tail(&check.looks[0].1));
+    tail.map(|tail| format!("; it printed: {}", tail.replace('\n', " | "))).unwrap_or_default()
 }
 
 /// The line of a reply that an operator should read: the last line of standard error, where the

@@ -16,7 +16,7 @@ impl Planner<'_> {
                 let Some(look) = effect(&step).cloned() else { continue };
                 match checks.iter_mut().find(|check| check.id == step.id && check.items == step.items) {
                     Some(plan::Step { what: StepKind::Check(check), .. }) => check.looks.push((step.place, look)),
-                    _ => checks.push(as_check(&step, "In effect: ", look, TrueOn::Any)),
+                    _ => checks.push(as_check(&step, "Done: ", look, TrueOn::Any)),
                 }
             }
         }
@@ -44,8 +44,7 @@ impl Planner<'_> {
                 found.extend(candidates.iter().find(is_unit).or(last));
             }
             for start in found {
-                let check =
-                    as_check(start, &format!("Not in effect on {peer}: "), effect(start)?.clone(), TrueOn::None);
+                let check = as_check(start, &format!("{peer} has not done: "), effect(start)?.clone(), TrueOn::None);
                 let [id, instance] = [&check.id, &check.instance].map(|id| format!("{PEER_CHECK}/{id}"));
                 checks.push(plan::Step { id, instance, ..check });
             }

@@ -38,14 +38,8 @@ impl DeviceCommand<'_> {
     }
     /// Returns the agent's input: the action, then the options.
     fn stdin(&self, action: &str) -> Option<Stdin> {
-        let mut parts = vec![StdinPart::Text(catalog::fence::action(action))];
-        for part in &self.options {
-            match (parts.last_mut(), part) {
-                (Some(StdinPart::Text(before)), StdinPart::Text(more)) => before.0.extend_from_slice(&more.0),
-                (_, part) => parts.push(part.clone()),
-            }
-        }
-        Some(Stdin(parts))
+        let action = StdinPart::Text(catalog::fence::action(action));
+        Some(std::iter::once(action).chain(self.options.iter().cloned()).collect())
     }
 }
 
