@@ -131,14 +131,19 @@ fn the_last_writes_of_the_source_are_not_given_up_in_advance() {
 fn an_accepted_loss_is_on_the_last_screen_in_the_report_and_in_the_last_event() {
     for (source, is_lost) in [("down 13\naccept loss", true), ("primary 10", false)] {
         let store = Store::new(PROBE, &[source, "standby 10"]);
-        let screen = store.0.hawiz(&["failover", "--from", "a", "--yes"]).exits_with(0).out;
+        let mut args = vec!["failover", "--from", "a", "--yes"];
+        if is_lost {
+            store.0.hawiz(&args).exits_with(4).prints("that would be lost").prints("activate --on a");
+            args.extend(["--override", "data=the server does not start"]);
+        }
+        let screen = store.0.hawiz(&args).exits_with(0).out;
         let result = screen.split("run ended").nth(1).expect("it has a result");
         assert_eq!(result.contains("accepted data loss: a has writes that b lacks"), is_lost, "{screen}");
         let report = store.0.hawiz(&["report"]).out;
         assert_eq!(report.contains("Accepted data loss"), is_lost, "{report}");
 
         let store = Store::new(PROBE, &[source, "standby 10"]);
-        let events = store.0.hawiz(&["failover", "--from", "a", "--yes", "--output", "json"]).exits_with(0).out;
+        let events = store.0.hawiz(&[&args[..], &["--output", "json"]].concat()).exits_with(0).out;
         let last: serde_json::Value = serde_json::from_str(events.lines().last().unwrap()).unwrap();
         assert_eq!(
             last["event"]["loss"][0].as_str().is_some_and(|text| text.contains("(a: 13; b: 10)")),

@@ -44,7 +44,7 @@ pub(super) enum Ruling {
     NothingLost,
     /// hawiz names the loss, and goes on if the operator agrees to the plan.
     Stated,
-    /// Stated to an operator who is still to answer, and otherwise refused. A repair of the storage may save the writes.
+    /// Stated to an operator who is still to answer, and otherwise refused. A start or a repair may save the writes.
     Asked,
     /// Only `--override data=REASON`, or the same choice at the menu, accepts the loss.
     Refused,
@@ -87,14 +87,14 @@ const RULES: [Rule; 19] = {
         rule("unreadable standby", Stated, |p| p.relation == Unknown && !p.other_was_active_last),
         rule("failed storage", Asked, |p| p.relation == Unknown && p.other_is_unreadable && !p.keeper_is_empty),
         rule("empty keeper beside failed storage", Refused, |p| p.relation == Unknown && p.other_is_unreadable),
-        rule("unreadable dead server", Stated, |p| p.relation == Unknown && p.other_accepts.is_some()),
+        rule("unreadable dead server", Asked, |p| p.relation == Unknown && p.other_accepts.is_some()),
         // The other node has writes that the keeper lacks.
         rule("other cluster beside a primary", Stated, |p| p.relation == Foreign && p.keeper_is_primary),
         rule("not comparable", Refused, |p| matches!(p.relation, Unknown | Foreign)),
         rule("empty keeper", Refused, |p| p.keeper_is_empty),
         rule("given up before", Stated, |p| p.other_was_abandoned),
         // A question accepts the last writes of a server that has died, but not all that a successor has written.
-        rule("last writes of a dead server", Stated, |p| {
+        rule("last writes of a dead server", Asked, |p| {
             let is_successor = if p.relation == Behind { p.keeper_was_replaced } else { !p.keeper_has_later_history };
             p.other_accepts == Some(Accept::Loss) && p.is_before_question && (p.other_is_source || !is_successor)
         }),
@@ -163,16 +163,16 @@ mod tests {
         (Pair { relation: Unknown, other_is_unreadable: true, ..STOPPED },          "stopped source", Refused),
         (Pair { relation: Unknown, other_is_unreadable: true, keeper_is_empty: true, ..DEAD },
                                                                                     "empty keeper beside failed storage", Refused),
-        (Pair { relation: Unknown, ..DEAD },                                        "unreadable dead server", Stated),
+        (Pair { relation: Unknown, ..DEAD },                                        "unreadable dead server", Asked),
         (Pair { relation: Unknown, ..LAST },                                        "not comparable", Refused),
         (Pair { relation: Foreign, keeper_is_primary: true, ..STANDBYS },           "other cluster beside a primary", Stated),
         (Pair { relation: Foreign, ..DEAD },                                        "not comparable", Refused),
         (Pair { relation: Behind, keeper_is_empty: true, ..DEAD },                  "empty keeper", Refused),
         (Pair { relation: Diverged, other_was_abandoned: true, ..STANDBYS },        "given up before", Stated),
-        (Pair { relation: Behind, ..DEAD },                                         "last writes of a dead server", Stated),
-        (Pair { relation: Behind, other_is_source: false, ..DEAD },                 "last writes of a dead server", Stated),
+        (Pair { relation: Behind, ..DEAD },                                         "last writes of a dead server", Asked),
+        (Pair { relation: Behind, other_is_source: false, ..DEAD },                 "last writes of a dead server", Asked),
         (Pair { relation: Diverged, other_is_source: false, keeper_has_later_history: true, ..DEAD },
-                                                                                    "last writes of a dead server", Stated),
+                                                                                    "last writes of a dead server", Asked),
         (Pair { relation: Diverged, other_is_source: false, ..DEAD },               "lost writes", Refused),
         (Pair { relation: Behind, other_is_source: false, keeper_was_replaced: true, ..DEAD },
                                                                                     "lost writes", Refused),

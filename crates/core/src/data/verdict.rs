@@ -232,7 +232,7 @@ impl Promotion<'_> {
         }
         let mut text = describe(keeper, other, relation);
         if relation.lacks_writes() {
-            text += if refuses { ", and that would be lost" } else { ", and that is lost" };
+            text += if refuses || needs_operator { ", and that would be lost" } else { ", and that is lost" };
         } else if pair.other_was_active_last && !refuses {
             text += "; any such write is lost";
         }
@@ -240,7 +240,7 @@ impl Promotion<'_> {
             text += &format!(". {}", keeper.describe_age());
         }
         let has_choice = relation == Relation::Behind && !keeper.is(Role::Primary) && !self.has_source_served();
-        let remedy = (refuses && has_choice).then(|| self.command_for(other));
+        let remedy = ((refuses || needs_operator) && has_choice).then(|| self.command_for(other));
         let is_receiving = keeper.link_fault().is_none() && !keeper.is(Role::Down) && !keeper.is(Role::Primary);
         let is_sending = pair.other_was_active_last && (!other.is(Role::Down) || self.has_source_served());
         let may_arrive = relation == Relation::Behind && is_receiving && is_sending;
