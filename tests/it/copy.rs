@@ -63,3 +63,25 @@ fn a_file_that_is_missing_or_too_large_is_not_copied() {
     cluster.hawiz(&run).exits_with(0);
     assert_eq!(fs::metadata(cluster.dir.join("w/b/app.conf")).expect("it is there").len(), 262_144);
 }
+
+#[test]
+fn a_copy_has_the_acl_and_the_attributes_of_its_source() {
+    let python = |script: &str, file: &Path| {
+        let said = std::process::Command::new("python3").args(["-c", script]).arg(file).output().ok()?;
+        said.status.success().then(|| String::from_utf8_lossy(&said.stdout).into_owned())
+    };
+    // user::rw-, user:4711:r--, group::---, mask::r--, other::---
+    let set = "import os, struct, sys; os.setxattr(sys.argv[1], 'user.origin', b'a'); os.setxattr(sys.argv[1], \
+               'system.posix_acl_access', struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 4, 4711, 4, 0, -1, 16, 4, -1, 32, 0, -1))";
+    let get = "import os, sys; print([(n, os.getxattr(sys.argv[1], n)) for n in sorted(os.listxattr(sys.argv[1]))])";
+    let cluster = TestCluster::new(PLAYBOOK);
+    let (source, target) = (cluster.dir.join("w/a/app.conf"), cluster.dir.join("w/b/app.conf"));
+    ["w/a/app.conf", "w/b/app.conf"].iter().for_each(|file| cluster.write_file(file, "same\n"));
+    if python(set, &source).is_none() {
+        return testkit::skip("the file system has no ACLs, or Python is missing");
+    }
+    cluster.hawiz(&["run", "spread", "--on", "b", "--yes"]).exits_with(0);
+    assert_eq!(python(get, &target), python(get, &source));
+    cluster.hawiz(&["rollback", "--yes"]).exits_with(9);
+    assert!(!python(get, &target).unwrap().contains("posix_acl"));
+}

@@ -208,7 +208,9 @@ impl<'a> ScriptWriter<'a> {
                         secrets.insert(s);
                     }
                     if let StdinPart::Output { name, node, command } = part {
-                        outputs.insert((name, format!("output of {} on {node}", command.text.to_display())));
+                        let text = command.text.to_display();
+                        let last = text.lines().last().unwrap_or_default();
+                        outputs.insert((name, format!("output of {last} on {node}")));
                     }
                 }
                 for w in c.wants.iter().filter(|w| w.key != BEFORE_VAR) {

@@ -1,7 +1,8 @@
 //! A copy of a file from another node.
 //!
 //! Invariant: the content travels on standard input only. Records have its digest.
-//! Invariant: the file is written in place, so that links and SELinux context stay; mode and owner are those of the source.
+//! Invariant: the file is written in place, so that links and SELinux context stay; mode, owner, ACL and other
+//! extended attributes are those of the source.
 
 use super::params::{CheckedParams, ParamShape};
 use super::{Param, ParamResolver, Recipe, RecipeUndo};
@@ -41,5 +42,5 @@ pub(super) fn copy(p: &Copy, fill: &dyn ParamResolver) -> Result<Recipe, String>
 /// The commands on the source: the check of the file, and the one that prints its content.
 pub fn copy_source(p: &Copy, fill: &dyn ParamResolver) -> Result<(Value, Value), String> {
     let args = path(p, fill)?;
-    Ok((args.fill_look("copy_source @path@"), args.fill_look("base64 <@path@")))
+    Ok((args.fill_look("copy_source @path@"), args.fill_look("_copy_extras @path@\nbase64 <@path@")))
 }

@@ -304,7 +304,7 @@ catalogue! {
         "hosts-entries" HostsEntries(file::HostsEntries) => file::many_hosts, Sets Hosts ["=/etc/hosts"],
         /// Add the line to the file if it is missing, at the end or at the given place. Undo removes it.
         "line-in-file" LineInFile(file::NewLine) => file::line, Sets Line ["path"],
-        /// Copy a file of another node, with its mode and owner. At most 256 KiB. Undo restores the old file.
+        /// Copy a file of another node, with its mode, owner, ACL and attributes. At most 256 KiB. Undo restores the old file.
         "copy" Copy(copy::Copy) => copy::copy, Sends File ["path"],
         /// Make the key with which this node sends copies of folders. Its check prints the key, for `capture`. There is nothing to undo.
         "folder-key" FolderKey(folder::FolderKey) => folder::key, Sets Copier ["name"],

@@ -41,7 +41,7 @@ pub use service::{OF_SITE, Reach, ServiceAnswer, ServiceChecks, client_answer};
 pub use stage::{Gate, Phase, Stage};
 pub use step::{Change, Location, Manual, OnFailure, Prefer, Step, StepKind, Undo, UndoOrder};
 
-use crate::shell::{ShellCommand, Value};
+use crate::shell::{ShellCommand, StdinPart, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -388,7 +388,15 @@ impl Plan {
     }
 
     /// Calls `each` for every command that may be sent or shown.
-    pub fn each_command<'a>(&'a self, mut each: impl FnMut(&'a ShellCommand)) {
+    pub fn each_command<'a>(&'a self, mut visit: impl FnMut(&'a ShellCommand)) {
+        let mut each = |command: &'a ShellCommand| {
+            visit(command);
+            for part in command.stdin.iter().flat_map(|stdin| &stdin.0) {
+                if let StdinPart::Output { command, .. } = part {
+                    visit(command);
+                }
+            }
+        };
         self.stages.iter().for_each(|s| s.for_commands(&mut each));
         self.data.iter().flat_map(DataChecks::steps).for_each(|s| s.for_commands(&mut each));
         self.moving.iter().for_each(|l| each(&l.command));

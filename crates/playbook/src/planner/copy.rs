@@ -9,7 +9,7 @@ use super::{Planner, RoleBindings};
 use crate::playbook::{OnFailure, Step};
 use hawiz_core::catalog::{self, COPIED, Copy, ParamResolver};
 use hawiz_core::plan::{self, ExitMeaning, Look, StepKind, TrueOn};
-use hawiz_core::shell::{RuntimeVar, ShellCommand, Stdin, StdinPart, Word, variable_name};
+use hawiz_core::shell::{RuntimeVar, Stdin, StdinPart, Word, variable_name};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -66,10 +66,7 @@ impl Planner<'_> {
             let made = catalog::copy_source(copy, &scope);
             let wants = scope.take_runtime_vars();
             made.map(|(state, read)| {
-                (
-                    catalogue_command(state, &wants, &scope),
-                    ShellCommand { wants: wants.clone(), ..ShellCommand::new(read) },
-                )
+                (catalogue_command(state, &wants, &scope), catalogue_command(read, &wants, &scope))
             })
         };
         let (state, read) = match made {
