@@ -102,3 +102,11 @@ _route_move_back() {
   fi
   _route_move "$route_at"
 }
+
+# Fails if a restart of HAProxy would send the clients to the former active node again.
+_route_is_remembered() {
+  route_settings=$(_haproxy_settings "$haproxy_socket" "$haproxy_backend" 2>/dev/null) ||
+    { echo "not applicable: the configuration of HAProxy cannot be read" >&2; return 0; }
+  route_why=$(_haproxy_forgets "$haproxy_backend" "$haproxy_keep" "$route_settings")
+  [ -z "$route_why" ] || { echo "a restart of HAProxy on $node would undo a failover: the backend $route_why" >&2; return 1; }
+}
