@@ -70,22 +70,19 @@ _pg_rule() {
 # nodes. They are like the rule for replication that this node has, or else one of
 # the lines `NODE RULE`, so that TLS and method stay.
 _pg_missing_rules() {
-  pg_rule=$(_pg_rule) || return
+  pg_find && pg_rule=$(_pg_rule) || return
   pg_has_rule=$pg_rule pg_md5=f
   [ "$pg_rule" != none ] || pg_rule=$(printf '%s\n' "$1" | sed -n '/^[^ ]* host/ { s/^[^ ]* //p; q; }')
-  read -r pg_type pg_net pg_method <<END
-${pg_rule:-host samenet scram-sha-256}
+  read -r pg_type _ pg_method <<END
+${pg_rule:-host - scram-sha-256}
 END
   # If the virtual IP is the first address of an interface, connections come from it.
-  pg_x=
-  [ "$route" != vip ] || pg_x="- $vip"
-  pg_addresses=$(printf '%s\n' "$all_address" ${pg_x:+"$pg_x"} | while read -r pg_node pg_address; do
-    [ "$pg_node" = "$node" ] || getent ahosts "$pg_address" | awk -v "a=$pg_address" '
-      NR == 1 { print $1 } END { if (!NR && a ~ /^[0-9.]+$|:/) print a }'
-  done)
+  pg_addresses=$(all_address=$peers_address _node_site_addresses "$peers_pg_sources")
+  # A copy takes a file in the data directory to the standbys.
+  case $hba in "$pg_data"/*) pg_addresses=$(_node_site_addresses "$all_pg_sources") ;; esac
   if ! _pg_up; then
-    [ "$pg_has_rule" = none ] || return 0
-    pg_rows=$(for pg_x in $pg_addresses; do echo "$pg_x postgres,replication - reject"; done)
+    [ "$pg_has_rule" = none ] || [ -n "$(_pg_own_rules "$hba")" ] || return 0
+    pg_rows=$(for pg_x in $pg_addresses; do printf '%s\n' "$pg_x postgres - reject" "$pg_x replication - reject"; done)
   else
     pg_md5=$(sql "select rolpassword like 'md5%' from pg_authid where rolname = $(_pg_text "$repl_user")") || return
     pg_rows=$(_pg_methods "select a::inet, d, $(_pg_text "$repl_user"), t
@@ -94,22 +91,20 @@ END
   fi
   # A rule with scram-sha-256 takes no password that is stored as md5.
   case $pg_md5,$pg_method in t,scram-sha-256*) pg_method=md5${pg_method#scram-sha-256} ;; esac
-  printf '%s\n' "$pg_rows" | _pg_new_rules "$pg_type" "$repl_user" "$pg_net" "$pg_method" "$pg_md5"
+  printf '%s\n' "$pg_rows" | _pg_new_rules "$pg_type" "$repl_user" "$pg_method" "$pg_md5" |
+    if pg_runs; then cat; else grep -vxF -f "$hba" || :; fi
 }
 
-# _pg_new_rules TYPE USER NET METHOD MD5: reads the output of _pg_methods, and
+# _pg_new_rules TYPE USER METHOD MD5: reads the output of _pg_methods, and
 # prints a rule for each address and database that is not let in.
 _pg_new_rules() {
-  awk -v "method=${4%% *}" -v "md5=$5" 'NF {
+  awk -v "method=${3%% *}" -v "md5=$4" 'NF {
       key = $1 " " $2; if (!(key in met)) { keys[++n] = key; met[key] = 0 }
       if ($NF == method || $NF ~ /^(trust|md5|password)$/ || $NF == "scram-sha-256" && md5 != "t") met[key] = 1
     } END { for (i = 1; i <= n; i++) if (!met[keys[i]]) print keys[i] }' |
     while read -r pg_address pg_name; do
       case $pg_address in *:*) pg_x=$pg_address/128 ;; *) pg_x=$pg_address/32 ;; esac
-      if [ "$3" = samenet ]; then
-        case $(ip route get "$pg_address" 2>/dev/null) in *" via "*) ;; *) pg_x=samenet ;; esac
-      fi
-      case $2 in *[!a-z0-9_]*) echo "$1 $pg_name \"$2\" $pg_x $4" ;; *) echo "$1 $pg_name $2 $pg_x $4" ;; esac
+      case $2 in *[!a-z0-9_]*) echo "$1 $pg_name \"$2\" $pg_x $3" ;; *) echo "$1 $pg_name $2 $pg_x $3" ;; esac
     done | sort -u
 }
 
@@ -209,6 +204,8 @@ _pg_make_role() {
   pg_name=\"$(printf '%s\n' "$repl_user" | sed 's/"/""/g')\"
   {
     echo "set log_statement = none; set log_min_duration_statement = -1; set log_min_error_statement = panic;"
+    echo "set log_transaction_sample_rate = 0; set pg_stat_statements.track = none; set pgaudit.log = none;"
+    echo "select set_config(name, '-1', false) from pg_settings where name = 'log_min_duration_sample';"
     echo "set default_transaction_read_only = off; set synchronous_commit = local; set password_encryption = 'scram-sha-256';"
     if [ "$pg_known_role" = 0 ]; then printf 'create role %s login password %s;\n' "$pg_name" "$(_pg_text "$1")"; fi
     printf 'alter role %s replication; grant connect on database postgres to %s;\n' "$pg_name" "$pg_name"
@@ -216,7 +213,7 @@ _pg_make_role() {
       "pg_read_binary_file(text, bigint, bigint, boolean)"; do
       printf 'grant execute on function %s to %s;\n' "$pg_x" "$pg_name"
     done
-  } | sql - -f
+  } | sql - -f >/dev/null
 }
 
 # _pg_try_logins ADDRESS: makes both kinds of connection to that server as the

@@ -204,7 +204,7 @@ _pg_rewind() {
   pg_saved=$(_pg_aside hawiz-own.tar)
   _pg_entries "$pg_data" | while read -r pg_name; do
     case $pg_name in log | pg_log | *.log) ;; *) _pg_is_data "$pg_name" || printf './%s\n' "$pg_name" ;; esac
-  done | (umask 077; tar -cf "$pg_saved.new" -C "$pg_data" -T -) || return
+  done | (umask 077; tar --acls --xattrs -cf "$pg_saved.new" -C "$pg_data" -T -) || return
   _disk_flush "$pg_saved.new" && mv "$pg_saved.new" "$pg_saved" && _disk_flush "$pg_saved" || return
   pg_done=0
   rewind --progress || pg_done=$?
@@ -245,7 +245,7 @@ _pg_remove_wal_after() {
 _pg_restore_own() {
   pg_saved=$(_pg_aside hawiz-own.tar)
   [ -e "$pg_saved" ] || return 0
-  as_pg tar -xpf - -C "$pg_data" --recursive-unlink <"$pg_saved" && sync -f "$pg_data" && rm "$pg_saved"
+  as_pg tar --acls --xattrs -xpf - -C "$pg_data" --recursive-unlink <"$pg_saved" && sync -f "$pg_data" && rm "$pg_saved"
 }
 
 # _pg_keep_lost_wal: copies the WAL that the primary lacks, if there is room.
@@ -320,15 +320,14 @@ _pg_old_data() {
   echo "$pg_needs"
 }
 
-# _pg_tell_of_old_data: says before the question what becomes of the present files. Needs _pg_plan_copy.
-_pg_tell_of_old_data() {
+# _pg_fate_of_old_data: prints what becomes of the present files: `needless`, `kept`, or `lost` if they may have writes that the primary
+# lacks and there is no room for them. Needs _pg_plan_copy.
+_pg_fate_of_old_data() {
   pg_needs=$(_pg_old_data)
   [ "$pg_needs" != foreign ] || echo "note: $node has another cluster than the primary; the copy replaces it" >&2
-  case $pg_needs,$pg_room in
-  none,* | *,no) ;;
-  nothing,*) echo "note: the primary has all that $node has, so the old files of $node are deleted after the copy" >&2 ;;
-  *) _pg_has_room_aside "$(_pg_aside old)" || echo "note: $node has no room to keep its old data: they are deleted after the copy" >&2 ;;
-  esac
+  [ "$pg_needs" != nothing ] || echo "note: the primary has all that $node has, so the old files of $node are deleted" >&2
+  if [ "$pg_room" = yes ] && _pg_has_room_aside "$(_pg_aside old)"; then pg_x=kept; else pg_x=lost; fi
+  case $pg_needs in none | nothing | empty) echo needless ;; *) echo "$pg_x" ;; esac
 }
 
 # _pg_has_room_aside FOLDER: whether the cluster's files can be moved into this new folder.
@@ -354,7 +353,7 @@ _pg_copy() {
   _pg_reach "$pg_primary" >/dev/null || return
   as_pg mkdir -p "$pg_data" && as_pg chmod o-rwx,g-w "$pg_data" || return
   _pg_drop_new
-  if [ "$pg_room" = no ]; then _pg_remove_old "" || return; fi
+  if [ "$pg_room" = no ]; then _pg_may_delete_old && _pg_remove_old "" || return; fi
   set -- -D "$pg_new" -S "$pg_slot" -X stream -c fast -w ${pg_wal:+--waldir "$pg_wal/hawiz-new"}
   while read -r pg_x pg_place; do
     pg_place=$(printf '%s\n' "$pg_place" | sed 's/=/\\=/g')
@@ -366,6 +365,13 @@ END
   pg_old=
   case $pg_needs,$pg_room in nothing,* | none,* | *,no) ;; *) pg_old=$(_pg_aside "old-$(date +%Y%m%d-%H%M%S)") ;; esac
   _pg_remove_old "$pg_old" && _pg_install_copy
+}
+
+# _pg_may_delete_old: fails if the operator was told that the old data would be kept.
+_pg_may_delete_old() {
+  [ "$pg_old_fate" = kept ] || return 0
+  echo "$node has no room to keep its old data any more. Free disk space" >&2
+  return 1
 }
 
 # _pg_verify_copy: compares each file of the copy with the primary's checksum.
@@ -389,7 +395,7 @@ _pg_drop_new() {
 # deleted if it is empty or has no room.
 _pg_remove_old() {
   if [ -n "$1" ] && ! _pg_has_room_aside "$1"; then
-    echo "note: $node has no room to keep its old data" >&2
+    _pg_may_delete_old || return
     set -- ""
   fi
   if [ -n "$1" ]; then

@@ -64,7 +64,7 @@ _pg_setting_query() {
     from pg_settings s, lateral (select case when source !~ 'database|user|client' then current_setting(name)
       else $(_pg_server_value s.name) end) v(value) where name !~ '^(primary_|recovery_(target|min_apply)|shared_memory_size|transaction_(read_only|deferrable|isolation)$)'
       and name not in ('cluster_name', 'config_file', 'data_directory', 'external_pid_file', 'hba_file', 'ident_file',
-        'in_hot_standby', 'listen_addresses', 'synchronous_standby_names', 'data_directory_mode')
+        'in_hot_standby', 'listen_addresses', 'synchronous_standby_names', 'data_directory_mode', 'max_slot_wal_keep_size')
     union all select concat_ws(chr(9), 'note', 'setting ' || name, 'changes when $node is restarted')
     from pg_settings where pending_restart
     union all select concat_ws(chr(9), 'warning secret', 'setting ' || lower(name), translate(setting, E'\t\n\r', '   '),

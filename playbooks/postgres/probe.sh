@@ -45,10 +45,10 @@ _pg_is_unreadable() {
 _pg_link_fault() {
   pg_denied='authentication failed|no password supplied|pg_hba.conf|not permitted to log in|role .* does not exist|to start (walsender|WAL sender)'
   pg_x=$(_pg_log_end 20000 | grep -aE "(re)?started (WAL )?streaming|could not connect to the primary server.*($pg_denied)|\
-could not receive data from WAL stream.*has already been removed" | tail -n 1) || :
+could not receive data from WAL stream.*has already been removed|can no longer access replication slot" | tail -n 1) || :
   case $pg_x in
   *"could not connect"*) pg_x=${pg_x##*FATAL:  }; printf '%s\n' "denied ${pg_x##*failed: }" ;;
-  *"been removed"*) printf '%s\n' "log-gone ${pg_x##*ERROR:  }" ;;
+  *"been removed"* | *"no longer access"*) printf '%s\n' "log-gone ${pg_x##*ERROR:  }" ;;
   esac
 }
 

@@ -28,10 +28,14 @@ _pg_slot() {
 slot_sql() {
   pg_name=$(_pg_value "$2" "${pg_slots-}") pg_name=$(slot_of "${pg_name:-$2}")
   case $1 in
-  keep) echo "select pg_create_physical_replication_slot('$pg_name', true)" ;;
+  # A slot that has lost its WAL serves no standby any more.
+  keep) echo "select pg_drop_replication_slot(slot_name) from pg_replication_slots s
+      where slot_name = '$pg_name' and to_jsonb(s) ->> 'wal_status' = 'lost';
+    select pg_create_physical_replication_slot('$pg_name', true)" ;;
   drop) echo "select pg_drop_replication_slot(slot_name) from pg_replication_slots
     where slot_name = '$pg_name' and not active" ;;
-  has) echo "select count(*) from pg_replication_slots where slot_name = '$pg_name'" ;;
+  has) echo "select count(*) from pg_replication_slots s
+    where slot_name = '$pg_name' and to_jsonb(s) ->> 'wal_status' is distinct from 'lost'" ;;
   esac
 }
 

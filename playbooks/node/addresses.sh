@@ -1,0 +1,35 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
+# The IP addresses from which the nodes connect to each other. A replication account admits only these.
+
+# _node_resolve NAME...: prints the IP addresses of each.
+_node_resolve() {
+  local host
+  for host; do
+    case $host in *:*) echo "$host" ;; *[!0-9.]*) getent ahosts "$host" | cut -d ' ' -f 1 ;; *) echo "$host" ;; esac
+  done | sort -u
+}
+
+# _node_named_addresses: prints the addresses that the site file names.
+# shellcheck disable=SC2046,SC2086
+_node_named_addresses() { _node_resolve $vip $(printf '%s\n' "$all_address" | cut -d ' ' -f 2); }
+
+# _node_sources: prints the addresses from which this node reaches those, with commas. It may use another network than its `address` is in.
+_node_sources() {
+  local address
+  {
+    for address in $(_node_named_addresses); do ip -o route get "$address" || :; done
+    # While this node has the virtual IP, only its routes tell how it would reach that.
+    [ -z "$vip" ] || ip -o route show match "$vip" || :
+  } 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p' | sort -u | paste -s -d , - | grep . || echo -
+}
+
+# _node_site_addresses SOURCES: prints all addresses of the site. SOURCES has a line `NODE ADDRESS,...` for each node that has answered.
+_node_site_addresses() { { _node_named_addresses; printf '%s\n' "$1" | cut -s -d ' ' -f 2 | tr , '\n'; } | grep '[.:]' | sort -u; }
+
+# _node_knows_all SOURCES: whether each node has answered. Otherwise no address is known to be unused.
+_node_knows_all() { [ "$(printf '%s\n' "$1" | grep -c '[.:]')" = "$(printf '%s\n' "$all_address" | wc -l)" ]; }
+
+# _node_strangers CLIENTS SOURCES: prints the addresses in the lines `NODE ADDRESS,...` of CLIENTS that belong to no node, with commas.
+_node_strangers() {
+  printf '%s\n' "$1" | cut -s -d ' ' -f 2 | tr , '\n' | grep '[.:]' | grep -vxF -e "$(_node_site_addresses "$2")" | sort -u | paste -s -d , -
+}
