@@ -55,6 +55,19 @@ _my_can_copy() {
   fi
 }
 
+# _my_can_keep_own_writes: fails if this node may have transactions that the primary lacks, and has no room to keep its data.
+_my_can_keep_own_writes() {
+  my_source=$(_my_primary) && my_need=$(there "$my_source" "$(_my_size_query)") && _my_find_files || return 126
+  [ -d "$my_data/mysql" ] || _node_skip "$node has no data"
+  if _my_has_room "$my_need" && { ! _my_is_down || _aside_has_room "$my_need"; }; then return 0; fi
+  if ! _my_is_down && my_x=$(_my_objects) && [ -z "$my_x" ]; then return 0; fi
+  my_here=$(my_has crashed 2>/dev/null) || my_here=unknown
+  my_there=$(there "$my_source" "select concat(@@gtid_binlog_state, ',', @@gtid_slave_pos)") || return 126
+  case $my_here in unknown | nothing | *own-*) ;; *) [ -n "$(_my_unknown "$my_here" "$my_there")" ] || return 0 ;; esac
+  echo "$node may have transactions that the primary lacks, and has no room to keep them beside the copy. Free disk space, or save them" >&2
+  return 1
+}
+
 # _my_copies_consistently: fails if the primary has tables that a transaction does not hold still.
 _my_copies_consistently() {
   my_source=$(_my_primary) || return
@@ -186,7 +199,7 @@ _my_replace_data() {
   # The earlier primaries' last transactions belong to the state, or a later failover would take them for errant ones.
   my_said=$(there "$my_lead" "select @@gtid_binlog_state") || return
   my_state=$(_my_state_at "$my_place" "$my_said")
-  printf '%s\n' "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) reset master; set global gtid_binlog_state = '$my_state';" \
+  printf '%s\n' "$(_my_use_link) reset master; set global gtid_binlog_state = '$my_state';" \
     "set global gtid_slave_pos = '$my_place';" "change master to master_host = '$my_lead', master_port = $port, master_use_gtid = slave_pos,
     master_delay = $link_delay, $my_new;" | _my_secret_sql && _my_flush_link
 }

@@ -65,5 +65,44 @@ _my_apply_relay_log() {
     printf '%s\n' "$node cannot apply its relay log: $link_error. To discard the rest: $(_my_use_link)STOP SLAVE; RESET SLAVE" >&2
     return 1
   done
-  sql "$(_my_use_link) stop slave; change master to master_use_gtid = slave_pos"
+  # A failover may have promoted it meanwhile.
+  _my_link && { [ "$my_links" = 0 ] || sql "$(_my_use_link) stop slave; change master to master_use_gtid = slave_pos"; }
 }
+
+# _my_keep_relay_log [run]: for the boot guard, before a start. Keeps the replication from starting while the relay log has transactions to
+# apply, and then prints `finish`. A run has compared the nodes, and starts the replication itself.
+_my_keep_relay_log() {
+  [ -z "$1" ] || return 0
+  if ! grep -qs '^loose_skip_slave_start' "$node_settings"; then
+    _my_starts_as_standby && ! _my_is_on "$(my_option skip_slave_start)" && grep -qs '^using_gtid=[12]' "$data"/master*.info || return 0
+    [ -n "$(_my_unapplied "$(_my_guard_position 2>/dev/null || :)")" ] || return 0
+    _my_rewrite 'loose_skip_slave_start = 1
+loose_relay_log_recovery = 0' '' || return
+  fi
+  echo finish
+}
+
+# _my_resume_replication: after such a start. The replication goes on when the relay log is applied, or when the source has all of it.
+_my_resume_replication() {
+  while :; do
+    case $(systemctl show --value -p ActiveState "$node_unit") in active | activating) ;; *) return 1 ;; esac
+    _my_link 2>/dev/null || { sleep 1; continue; }
+    [ "$my_links $link_io" = "1 No" ] || break
+    if [ "$link_gtid" = No ]; then
+      # A power cut has interrupted _my_apply_relay_log.
+      sql "$(_my_use_link) start slave sql_thread" && my_await_applied &&
+        sql "$(_my_use_link) stop slave; change master to master_use_gtid = slave_pos" || return
+    elif [ -z "$link_relay_place" ] || _my_source_has "$link_received"; then
+      sql "$(_my_use_link) start slave" || return
+      break
+    elif [ "$link_relay_place" != - ] && [ "$link_delay" = 0 ]; then
+      _my_apply_relay_log "$link_received" || return
+    else
+      sleep 5
+    fi
+  done
+  _my_rewrite '' '' loose_skip_slave_start loose_relay_log_recovery
+}
+
+# _my_source_has GTIDS: by what _my_link has read, could its source send these again?
+_my_source_has() { my_x=$(there "$link_host" "select @@gtid_binlog_state" 2>/dev/null) && [ -z "$(_my_unknown "$1" "$my_x")" ]; }

@@ -250,7 +250,7 @@ _my_connect() {
 
 # _my_try_to_connect POSITION ADDRESS PORT [OPTIONS]
 _my_try_to_connect() {
-  { echo "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) stop slave;"
+  { echo "$(_my_use_link) stop slave;"
     # A power cut may have left empty files of a connection, which refuse a new one.
     [ "${my_links-}" != 0 ] || echo "reset slave all;"
     [ "$1" = "$link_applied" ] || echo "set global gtid_slave_pos = '$1';"

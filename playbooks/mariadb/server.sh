@@ -27,8 +27,8 @@ _my_is_awake() {
 # sql [TEXT]: at this node's own server; without TEXT from standard input. If the server does not answer, the result is unknown.
 sql() { _my_client -NB ${1+-e "$1"}; }
 
-# _my_secret_sql: the same for standard input with a password, which an error may quote.
-_my_secret_sql() { (my_has_secret=1; _my_client -NB); }
+# _my_secret_sql: the same for standard input with a password, which an error or a log may quote.
+_my_secret_sql() { { printf %s "set sql_log_off = 1, slow_query_log = 0, sql_mode = ''; "; cat; } | (my_has_secret=1; _my_client -NB); }
 
 # _my_raw TEXT: the same for names of any alphabet, and for results that are statements.
 _my_raw() { _my_client --default-character-set=utf8mb4 --raw -NB -e "set sql_mode = ''; $1"; }

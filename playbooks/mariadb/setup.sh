@@ -148,7 +148,6 @@ _my_source_accepts_word() {
 # _my_account_has_word: false if the user exists on this node, and has another password than my_word.
 _my_account_has_word() {
   my_x=$(_my_secret_sql <<END
-set sql_log_off = 1, sql_mode = '', slow_query_log = 0;
 select coalesce(max(authentication_string = concat('*', upper(sha1(unhex(sha1($(_my_text "$my_word"))))))), 1) from mysql.user
 where user = $(_my_text "$repl_user") and plugin = 'mysql_native_password';
 END
@@ -163,11 +162,13 @@ _my_warn_of_second_user() {
   [ -z "$my_x" ] || printf '%s\n' "warning: a standby replicates as $my_x, and setup adds the user $repl_user. To use the present one, write in the site file: repl_user = \"$my_x\"" >&2
 }
 
-# _my_login_text: prints the login file for the password in my_word. Its TLS options stay, or are those of the replication.
+# _my_login_text: prints the login file for the password in my_word. Its TLS options stay, are those of the replication, or
+# use what the servers offer.
 _my_login_text() {
   _my_link || return
   my_tls=${link_tls:-$(_my_kept_tls)}
   [ -n "$my_tls" ] || my_tls=$(sql "select 'ssl = 1' from dual where @@require_secure_transport") || return
+  if [ -z "$my_tls" ] && _my_all_have_tls; then my_tls='ssl = 1'; fi
   _my_login_head
   [ -z "$my_tls" ] || printf '%s\n' "$my_tls" | tr '|' '\n'
 }
@@ -183,6 +184,7 @@ _my_read_word() { [ -r "$node_login" ] && my_word=$(sed -n 's/^password = "\(.*\
 # _my_knows_password: is the login file up to date, does this node's server accept it, and does its source not deny it?
 _my_knows_password() {
   _my_read_word && [ "$(_my_login_text)" = "$(cat "$node_login")" ] && there "$node_address" "do 0" 2>/dev/null || return 1
+  ! _my_passwords_differ || return 1
   _my_follows_a_node || return 0
   case $(my_patience=2 there "$link_host" "do 0" 2>&1) in *"ERROR 1045"*) return 1 ;; esac
 }
@@ -219,14 +221,14 @@ _my_take_password() {
   there "$link_host" "do 0" || return
   if ! _my_account_has_word; then
     _my_account_hosts | while IFS= read -r my_one; do
-      printf '%s\n' "set sql_log_off = 1, sql_log_bin = 0, sql_mode = ''; set password for $(_my_text "$repl_user")@$(_my_text "$my_one") = password($(_my_text "$my_word"));"
+      printf '%s\n' "set sql_log_bin = 0; set password for $(_my_text "$repl_user")@$(_my_text "$my_one") = password($(_my_text "$my_word"));"
     done | _my_secret_sql || return
   fi
   _my_link_has_former_password || return 0
   my_resume=
   [ "$link_io" = No ] && [ "$link_errno" != 1045 ] || my_resume="start slave io_thread;"
   [ "$link_sql" != Yes ] || my_resume="$my_resume start slave sql_thread;"
-  printf '%s\n' "set sql_log_off = 1, sql_mode = ''; $(_my_use_link) stop slave; change master to $(_my_login); $my_resume" | _my_secret_sql &&
+  printf '%s\n' "$(_my_use_link) stop slave; change master to $(_my_login); $my_resume" | _my_secret_sql &&
     _my_flush_link || return
   case $my_resume in *io_thread*sql_thread*) my_lead=$link_host && _my_await_link ;; esac
 }
@@ -257,13 +259,6 @@ _my_store_login() {
 _my_has_user() {
   my_x=$(sql "set sql_mode = ''; select count(*) from mysql.user where user = $(_my_text "$repl_user") and repl_slave_priv = 'Y'") || return
   [ "$my_x" != 0 ]
-}
-
-# _my_create_user: makes the user that replicates and copies.
-_my_create_user() {
-  my_word=$(sed -n 's/^password = //p' "$node_login") && my_name="$(_my_text "$repl_user")@'%'" || return
-  printf '%s\n' "set sql_log_off = 1, sql_mode = '';" "create user if not exists $my_name identified by $my_word;" \
-    "grant replication slave, binlog monitor, reload, process, select, show view, trigger, event, lock tables on *.* to $my_name;" | _my_secret_sql
 }
 
 # _my_is_unused: is this a new server, without data, standbys and the address?

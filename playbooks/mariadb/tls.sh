@@ -53,3 +53,20 @@ _my_identity() {
   my_tls=${link_tls:-$(_my_kept_tls)}
   printf '%s\n' "$link_id ${my_tls:--}"
 }
+
+# _my_all_have_tls: whether `setup` has found a certificate on each server that runs. One that is down had its login before.
+_my_all_have_tls() { case ${all_my_has_tls-} in *" DISABLED"* | *" NO"* | '') return 1 ;; *" YES"*) ;; *) return 1 ;; esac; }
+
+# _my_link_lacks_tls: whether this is a standby that replicates without TLS, although its source accepts that.
+_my_link_lacks_tls() {
+  _my_all_have_tls && my_is standby >/dev/null && _my_follows_a_node && [ -z "$link_tls" ] && [ "$link_io $link_sql" = "Yes Yes" ]
+}
+
+# _my_encrypt_link: CHANGE MASTER discards the relay log, so the source must be able to send it again.
+_my_encrypt_link() {
+  _my_link && there "$link_host" "do 0" || return
+  my_lead=$link_host
+  sql "$(_my_use_link) stop slave; change master to master_ssl = 1; start slave" && _my_flush_link && _my_await_link && return
+  sql "$(_my_use_link) stop slave; change master to master_ssl = 0; start slave" && _my_flush_link
+  return 1
+}

@@ -100,7 +100,7 @@ case_setup_gives_all_nodes_a_changed_password() {
   for word in rotated "$first"; do
     # b is refused at once, and c only at its next login.
     sql b "stop slave"
-    sql a "set password for replicator = password('$(printf '%s\n' "$word" | sed "s/[\\\\']/&&/g")')"
+    sql a "set password for replicator@'$(address b)' = password('$(printf '%s\n' "$word" | sed "s/[\\\\']/&&/g")')"
     sql b "start slave"
     HAWIZ_SECRET_REPL_PASSWORD=$word
     hz setup all --yes

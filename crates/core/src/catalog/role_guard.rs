@@ -68,7 +68,7 @@ pub struct RoleGuard {
     pub active: Option<Param>,
     /// With `active`, for a service that anybody can start past the guard: a script that ends with 0 if all its parts run on this node. While that holds for the active node, the watcher of each other node runs `stop` if the service runs there.
     pub complete: Option<Param>,
-    /// Without `standby`: a script that runs before the units start, for example to mount the data. With `position`: it gets `prepare` before each start. With `role` it also gets `close` before the start of a primary without a `position`, and `open` after the comparison.
+    /// Without `standby`: a script that runs before the units start, for example to mount the data. With `position`: it gets `prepare` before each start, followed by `run` if a run starts the server. If it then prints `finish`, it is run with that word in the background. With `role` it also gets `close` before the start of a primary without a `position`, and `open` after the comparison.
     pub start: Option<Param>,
     /// A script that runs when this node gives up to one that has taken over: with `standby` before the units stop, else after them.
     pub stop: Option<Param>,

@@ -46,7 +46,8 @@ fits() {
 
 case ${1-} in
   boot) start_helpers; boot ;;
-  before-start) start_helpers; before_start; script_start prepare || : ;;
+  before-start) start_helpers; before_start; prepare_start ;;
+  finish-start) script_start finish ;;
   keep-address) keep_address ;;
   watch) watch ;;
   compare) compare_and_open ;;

@@ -22,7 +22,7 @@ ask_guard() (
   fi
   [ -n "$2" ] || die "$1 has no address in the site file"
   select_login "$node" || die "$node has no SSH host key"
-  identity=$({ sshd -T 2>/dev/null | sed -n 's/^hostkey \(.*\)/\1.pub/p'; printf '%s\n' /etc/ssh/ssh_host_*.pub; } |
+  identity=$({ _sshd_settings | sed -n 's/^hostkey \(.*\)/\1.pub/p'; printf '%s\n' /etc/ssh/ssh_host_*.pub; } |
     xargs grep -lsF -e "$public_key" | head -n 1)
   [ -n "$identity" ] || die "$node has another SSH host key now"
   select_login "$1" || die "$1 had no SSH host key"

@@ -142,6 +142,12 @@ before_start() {
   if [ -n "$obstacle" ] || ! take_address; then echo "${obstacle:-$address cannot be added}. See: hawiz status" >&2; fi
 }
 
+# systemd limits the time of a start, so what the playbook does afterwards gets a unit of its own.
+prepare_start() {
+  [ "$(script_start prepare "${is_fresh:+run}")" != finish ] || systemd-run --quiet --no-block --collect \
+    "--description=hawiz finishes the start of $name" /usr/bin/env /bin/sh "/etc/hawiz/guard/$name" finish-start || :
+}
+
 stopping() {
   if script_standby; then return 0; elif [ "$is_volatile" = true ]; then : >"$run.stopping"; else : >"$run.stopped"; fi
 }
