@@ -71,9 +71,8 @@ _rp_can_promote() {
   # A primary needs no promotion, and its binary log gives no answer while a commit is blocked.
   [ "$rp_role" != primary ] || return 0
   _ms_is_supported || return
-  _ms_sql "select concat('warning: the event ', event_schema, '.', event_name, ' does not run on $node. After the failover: ALTER EVENT ... ENABLE')
-    from information_schema.events where status like '%SIDE_DISABLED';
-    select 'warning: $node lacks the plugin rpl_semi_sync_source, so commits are asynchronous while it is the primary'
+  [ -n "${from-}" ] || _ms_note_disabled_events
+  _ms_sql "select 'warning: $node lacks the plugin rpl_semi_sync_source, so commits are asynchronous while it is the primary'
     from performance_schema.global_variables where variable_name like 'rpl_semi_sync_%_enabled'
     having sum(variable_value = 'ON') and not sum(variable_name rlike 'source|master')" >&2 || return 126
   if [ "$ms_delay" != 0 ] && { [ "$ms_io" = Yes ] || ! _ms_has_applied; }; then

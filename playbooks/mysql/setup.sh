@@ -24,6 +24,16 @@ _ms_has_accounts() {
   [ -s "$(_ms_password_file)" ] && ! _ms_account_hosts | grep -qvxF "$ms_said"
 }
 
+# _ms_unused_accounts: prints the statements that drop the accounts for addresses that neither belong to a node nor are connected. Prints
+# none if a name cannot be resolved.
+# shellcheck disable=SC2086
+_ms_unused_accounts() {
+  if _ms_account_hosts | grep -qvE '^[0-9.]+$|:'; then return 0; fi
+  ms_said=$(_ms_sql "select regexp_replace(host, ':[0-9]+\$', '') from information_schema.processlist where user = 'hawiz_replication'") || return
+  _ms_sql "select concat('drop user hawiz_replication@', quote(host), ';') from mysql.user where user = 'hawiz_replication'
+    and not find_in_set(host, $(_ms_text "$({ _ms_account_hosts; _ms_addresses $ms_said; } | paste -s -d , -)"))"
+}
+
 # _ms_refusing_nodes: prints the nodes that refuse the password of this one, between commas, or `new` if it has none.
 _ms_refusing_nodes() {
   [ -s "$(_ms_password_file)" ] || { echo new; return; }

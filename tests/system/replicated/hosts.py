@@ -184,6 +184,18 @@ def the_relay_log_is_applied_before_the_promotion(it: Cluster) -> None:
     assert it.roles()[0] == target
 
 
+def the_enabled_events_move(it: Cluster) -> None:
+    source, target, _ = it.roles()
+    create = "create event jobs.`{}` on schedule every 1 hour {} do do 0;".format
+    it.subject.sql(source, "create database jobs;" + create("tick's", "") + create("never", "disable"))
+    enabled = "select event_name from information_schema.events where status = 'ENABLED'"
+    for old, new in ((source, target), (target, source)):
+        it.hawiz("failover", "--to", new)
+        it.roles()
+        assert [it.subject.sql(node, enabled) for node in (old, new)] == ["", "tick's"]
+    it.subject.sql(source, "drop database jobs")
+
+
 def semi_synchronous_commits_and_tls_move(it: Cluster) -> None:
     source, *standbys = it.roles()
     plugins = "".join(f"install plugin rpl_semi_sync_{n} soname 'semisync_{n}.so';" for n in ("source", "replica"))
@@ -365,6 +377,7 @@ OF_ONE = {
     OpenLdap: [copy_runs_on_a_server_that_cannot_start],
     MySQL: [
         the_relay_log_is_applied_before_the_promotion,
+        the_enabled_events_move,
         semi_synchronous_commits_and_tls_move,
         blocked_writes_are_no_service,
         a_failover_names_the_holder_of_a_lock,
