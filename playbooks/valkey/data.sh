@@ -221,6 +221,24 @@ _kv_may_lose() {
   if kv_most the-primary "$(printf 'the-primary %s\n%s %s' "$(_kv_place "$kv_now")" "$node" "$kv_mine")"; then return 1; fi
 }
 
+# _kv_has_room_to_keep FOLDER: whether a snapshot of the running server fits there twice.
+_kv_has_room_to_keep() {
+  kv_x=$(kv_value used_memory "$(kv_info)")
+  [ -n "$1" ] && [ "$(_kv_free "$1")" -ge $((${kv_x:-0} / 512)) ]
+}
+
+# _kv_can_keep_own_writes: fails if this is a second primary, whose data the other one would replace, and they cannot be saved.
+_kv_can_keep_own_writes() {
+  kv_role >/dev/null || return
+  [ "$kv_now" = primary ] && [ -n "$(_kv_primaries)" ] || return 0
+  case $(kv_ask 127.0.0.1 "INFO persistence") in
+    *rdb_last_bgsave_status:err*) ;;
+    *) ! _kv_has_room_to_keep "$(kv_value dir "$(_kv_settings)")" || return 0 ;;
+  esac
+  echo "the other primary will replace the data of $node, which cannot be saved. Free disk space, or fetch it with --rdb FILE" >&2
+  return 1
+}
+
 # _kv_keep_data: links the data files into a new folder beside them. The server replaces its files, so the links keep the old data.
 # Without room for both, it only warns.
 _kv_keep_data() {
@@ -230,8 +248,7 @@ _kv_keep_data() {
   else
     kv_now=$(_kv_settings) || kv_now=
     kv_folder=$(kv_value dir "$kv_now") kv_snapshot=$(kv_value dbfilename "$kv_now") kv_log=
-    kv_x=$(kv_value used_memory "$(kv_info)")
-    if [ -z "$kv_folder" ] || [ "$(_kv_free "$kv_folder")" -lt $((${kv_x:-0} / 512)) ] || ! (kv_limit=3600 kv_do SAVE); then kv_folder=; fi
+    if ! _kv_has_room_to_keep "$kv_folder" || ! (kv_limit=3600 kv_do SAVE); then kv_folder=; fi
   fi
   set --
   if [ -n "$kv_folder" ]; then

@@ -89,7 +89,28 @@ _kv_given_fits() {
   done
 }
 
-# _kv_stays_open: whether this server has no password, and belongs to servers that replicate without one. Their clients have none either.
+# _kv_has_clients INFO: whether a client other than hawiz is connected to this primary, or has read from it since its start.
+_kv_has_clients() {
+  printf '%s\n' "$1" | tr -d '\r' | awk -F : '{ v[$1] = $2 }
+    END { exit !(v["role"] == "master" && (v["connected_clients"] > 1 || v["keyspace_hits"] + v["keyspace_misses"] > 0)) }'
+}
+
+# _kv_is_open_to_clients ADDRESS: whether that server has such clients without a password, and admits other hosts so. A connection of
+# another check ends within a moment.
+_kv_is_open_to_clients() {
+  _kv_has_clients "$(kv_limit=2 _kv_client "$1" INFO)" && sleep 0.5 && _kv_has_clients "$(kv_limit=2 _kv_client "$1" INFO)"
+}
+
+# _kv_locks_nobody_out: fails if the server needs a password for its standbys, and has clients that log in without one.
+_kv_locks_nobody_out() {
+  _kv_load || return
+  if _kv_stays_open || ! _kv_is_open_to_clients "$kv_here"; then return 0; fi
+  echo "clients use $node without a password, and its protected mode admits no standby without one." \
+    "Give the clients a password, then: CONFIG SET requirepass PASSWORD" >&2
+  return 1
+}
+
+# _kv_stays_open: whether this server has no password, and belongs to servers that replicate or serve clients without one.
 _kv_stays_open() {
   kv_now=$(_kv_client "$kv_here" "INFO replication")
   case $kv_now in
@@ -101,6 +122,7 @@ _kv_stays_open() {
   esac
   for kv_peer in $(printf '%s\n' "$all_address" | cut -d ' ' -f 2); do
     case $(kv_limit=2 _kv_client "$kv_peer" "INFO replication") in *role:master*connected_slaves:[1-9]*) return 0 ;; esac
+    case $(kv_limit=2 _kv_client "$kv_peer" "CONFIG GET protected-mode") in *protected-mode?no*) ! _kv_is_open_to_clients "$kv_peer" || return 0 ;; esac
   done
   return 1
 }
@@ -141,7 +163,7 @@ _kv_knows_password() {
 # _kv_set_password: sets what is missing of requirepass and masterauth. The file comes first, so that hawiz can always log in.
 _kv_set_password() {
   if _kv_stays_open; then
-    echo "warning: $node replicates without a password, and \`setup\` sets none: it would lock out standbys and clients" >&2
+    echo "warning: $node has no password, and \`setup\` sets none: it would lock out standbys and clients" >&2
     return 0
   fi
   kv_state=$(kv_info)$kv_nl$(_kv_settings) || return

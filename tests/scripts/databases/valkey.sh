@@ -99,6 +99,10 @@ case_a_second_primary_keeps_its_writes_in_a_file() {
   rm -rf "$dir/c"/hawiz-kept-*
   tell c REPLICAOF NO ONE
   tell c SET only-on-c 1
+  mkdir -p "$dir/full"
+  printf '#!/bin/sh\necho Filesystem; echo disk 9 9 0 100%% /\n' >"$dir/full/df"
+  chmod +x "$dir/full/df"
+  (PATH=$dir/full:$PATH; refused 4 "cannot be saved" deactivate --on c --yes)
   hz deactivate --on c --yes
   grep -q only-on-c "$dir/c"/hawiz-kept-*/dump.rdb
   await hz status
