@@ -28,32 +28,6 @@ _sv_outside() {
     { for (i = 1; i <= n; i++) if (index($1 "/", moved[i] "/") == 1) next } 1'
 }
 
-# Prints a warning for each file that the service writes, and that stays on this node.
-_sv_stray_data_facts() {
-  sv_pids=$(_sv_own_processes)
-  # shellcheck disable=SC2086
-  _sv_recent_data_facts $sv_pids
-  # shellcheck disable=SC2046,SC2086
-  { _sv_written_files $sv_pids; [ "$data" = none ] || _sv_sqlite_files $(_sv_users_of $units $(_sv_behind_sockets)); } | _sv_outside | sort -u | head -n 20 | while IFS= read -r sv_path; do
-    # All nodes may have mounted it.
-    case $(stat -f -c %T "$sv_path" 2>/dev/null) in nfs* | cifs | smb* | ceph | gfs* | ocfs2 | lustre | tmpfs) continue ;; esac
-    _sv_fact warning "data in $sv_path" "the service can write it" "it is outside \`folders\`, so a failover does not move it"
-  done
-}
-
-# _sv_recent_data_facts PID...: names the folders in which their users have written within a day, as PHP does with its sessions.
-# Such files are open only for a moment. Another program may have the same user, so this is no warning.
-_sv_recent_data_facts() {
-  [ $# != 0 ] && [ "$data" != none ] || return 0
-  for sv_uid in $(for sv_pid; do stat -c %u "/proc/$sv_pid" 2>/dev/null || :; done | sort -u | grep -vx '0\|65534'); do
-    timeout 10 find /var/lib /var/spool /var/www /srv /opt -xdev -maxdepth 4 \
-      \( -name '.*' -o -name 'log*' -o -name '*cache*' -o -name tmp -o -name docker -o -name containers \) -prune \
-      -o -type f -uid "$sv_uid" -mtime -1 -size +0 ! -name '*.log' ! -name '*.pid' ! -name '*.lock' -printf '%h\n' 2>/dev/null || :
-  done | sort -u | _sv_outside | head -n 5 | tr '\t' ' ' | while IFS= read -r sv_path; do
-    _sv_fact note "recent files in $sv_path" "are outside \`folders\`, and stay on $node"
-  done
-}
-
 # _sv_named_paths PID...: prints the programs of these processes and of the units, and the installed files that their command lines name.
 _sv_named_paths() {
   for sv_pid; do
@@ -139,7 +113,8 @@ _sv_failover_facts() {
     _sv_container_facts "$containers_of_source")
   # A file of cron may also be one of the package.
   printf '%s\n' "$sv_compared" | _files_leave_out | awk -F '\t' '$2 !~ /^file / || !seen[$2]++'
-  [ "$node" != "$from" ] || { _sv_link_facts; _sv_stray_data_facts; }
+  _sv_stray_data_facts "$stray_data"
+  [ "$node" != "$from" ] || _sv_link_facts
 }
 
 # _sv_installation_facts WORD: prints the state of each thing in the output of _sv_installation.

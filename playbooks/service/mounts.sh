@@ -35,9 +35,7 @@ _sv_report_containers() {
 _sv_container_facts() {
   sv_description=$(printf '%s\n' "${1#*:}" | base64 -d)
   [ -n "$sv_description" ] || return 0
-  # Earlier releases have not compared the containers of a site's own commands.
-  sv_class=warning
-  if [ "$manager" = compose ]; then sv_class=required; _sv_engine_facts; else _sv_unmanaged_facts; fi
+  if [ "$manager" = compose ]; then _sv_engine_facts; else _sv_unmanaged_facts; fi
   sv_moved=$(_sv_folders; printf '%s\n' "$mount")
   printf '%s\n' "$sv_description" | _compose_mounts "$copy_exclude" | while IFS='	' read -r _ sv_service sv_place sv_kind sv_path _; do
     if [ "$sv_kind" = system ] || [ -z "$(printf '%s\n' "$sv_path" | _compose_outside "$sv_moved")" ]; then continue; fi
@@ -54,13 +52,28 @@ _sv_container_facts() {
 _sv_mount_fact() {
   case $1 in
     file) if [ -d "$3" ]; then _sv_folder_fact "$3"; else _sv_file_fact warning "$3" "to copy it: hawiz setup all"; fi ;;
-    written) _sv_file_fact "$sv_class" "$3" "a container can write to it, and no copy has it. Move it into a folder that is copied" ;;
-    shared) [ "$3" = - ] || _sv_fact "$sv_class" "storage for $3" "$(findmnt -n -o SOURCE -T "$3" | tail -n 1)" "mount the same share on both nodes" ;;
+    written) _sv_file_fact required "$3" "a container can write to it, and no copy has it. Move it into a folder that is copied" ;;
+    shared) [ "$3" = - ] || _sv_fact required "storage for $3" "$(findmnt -n -o SOURCE -T "$3" | tail -n 1)" "mount the same share on both nodes" ;;
     folder)
       [ "$node" != "$from" ] || [ "$manager" = compose ] ||
-        _sv_fact warning "volume $2" "is not copied" "add $3 to \`folders\`, or use \`compose\`" ;;
-    foreign) [ "$node" != "$from" ] || _sv_fact warning "volume $2" "is not copied" "hawiz cannot copy $3. Accept this if it holds no data of the service" ;;
+        _sv_fact "$(_sv_class_of_mount "$2" "$3")" "volume $2" "is not copied" "add $3 to \`folders\`, or use \`compose\`" ;;
+    foreign) [ "$node" != "$from" ] || _sv_fact "$(_sv_class_of_mount "$2" "$3")" "volume $2" "is not copied" "hawiz cannot copy $3. Accept this if it holds no data of the service" ;;
   esac
+}
+
+# _sv_class_of_mount SERVICE:PATH SOURCE: prints `required` if a failover would lose what a container writes there.
+# shellcheck disable=SC2046 # Ids.
+_sv_class_of_mount() {
+  case ${1#*:}/ in */log/* | */logs/* | *cache*/* | */tmp/*) echo other; return ;; esac
+  if _compose_docker container inspect --format '{{range .Mounts}}{{.RW}} {{.Destination}}{{"\n"}}{{end}}' $(_compose_docker ps --quiet) 2>/dev/null |
+    grep -F " ${1#*:}" | sort -r | head -n 1 | grep -q '^false '; then echo warning; else echo required; fi
+}
+
+# _sv_note_foreign_mounts: names, in an unplanned failover, the mounts of the project that no copy covers.
+_sv_note_foreign_mounts() {
+  [ "$manager" = compose ] || return 0
+  sv_text=$(_compose_mounts "$copy_exclude" <"$compose/.hawiz-compose" 2>/dev/null | awk -F '\t' '$4 == "foreign" { print $2 ":" $3 }' | paste -s -d ' ' -)
+  [ -z "$sv_text" ] || echo "warning: $node has no copy of these mounts: $sv_text" >&2
 }
 
 # Prints what must be equal, so that the volumes and the images of one node work on the other.

@@ -91,3 +91,44 @@ _sv_web_applications() {
   done | tr -d '";' | awk '$1 == "Alias" { print $2 "\t" $3 } $1 == "DocumentRoot" || $1 == "root" { print "/\t" $2 }' |
     sed -E '\,\t/usr/share/(javascript|doc|httpd|apache2|nginx)(/|$),d; s,/$,,'
 }
+
+# _sv_recent_files SKIPPED PID...: prints the files that the users of these processes have written within a day, or since the oldest one
+# started. Such files may be open only for a moment. SKIPPED has folders that need no search.
+_sv_recent_files() {
+  sv_skipped=$1
+  shift
+  [ $# != 0 ] || return 0
+  sv_minutes=$(for sv_pid; do cat "/proc/$sv_pid/stat" 2>/dev/null || :; done | awk -v "now=$(cut -d . -f 1 /proc/uptime)" '
+    { sub(/.*[)] /, ""); age = int((now - $20 / 100) / 60); if (age > most) most = age } END { print (most > 1440 ? most : 1440) }')
+  sv_owners=$(for sv_pid; do stat -c %u "/proc/$sv_pid" 2>/dev/null || :; done | sort -u | grep -vx '0\|65534') || return 0
+  set -- /var/lib /var/spool /var/www /srv /opt /data
+  while IFS= read -r sv_path; do
+    [ -z "$sv_path" ] || _disk_is_shared "$sv_path" || set -- "$@" "$sv_path"
+  done <<END
+$(findmnt -n -l -o TARGET 2>/dev/null | grep -E '^/(var/(lib|spool|www)|srv|opt|data|mnt)/' | grep -vE '/(docker|containers|kubelet|lxcfs)(/|$)')
+END
+  set -- "$@" -xdev -maxdepth 5 '(' -name '.*' -o -name log -o -name logs -o -name '*cache*' -o -name 't*mp' -o -name sessions -o -name run \
+    -o -name 'hawiz*' -o -name docker -o -name containers -o -name node_modules -o -name '*venv'
+  while IFS= read -r sv_path; do
+    [ -z "$sv_path" ] || set -- "$@" -o -path "${sv_path%/}"
+  done <<END
+$sv_skipped
+END
+  for sv_uid in $sv_owners; do
+    timeout 10 find "$@" ')' -prune -o -type f -uid "$sv_uid" -mmin "-$sv_minutes" -size +0 ! -name '*.log' ! -name '*.log.*' ! -name '*.pid' \
+      ! -name '*.lock' -print 2>/dev/null || :
+  done | grep -v '	' | sort -u
+}
+
+# _sv_top_folder FOLDER OTHERS: prints the highest folder above it that has its owner, and none of the paths OTHERS in it.
+_sv_top_folder() {
+  while :; do
+    case ${1%/*} in /var/lib | /var/spool | /var/www | /var | /srv | /opt | /mnt | '') break ;; esac
+    [ "$(stat -c %u "$1")" = "$(stat -c %u "${1%/*}")" ] && [ "$(stat -c %u "$1")" != 0 ] || break
+    case "$2
+" in *"${1%/*}/"* | *"${1%/*}
+"*) break ;; esac
+    set -- "${1%/*}" "$2"
+  done
+  printf '%s\n' "$1"
+}

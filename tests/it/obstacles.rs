@@ -167,13 +167,14 @@ fn a_password_of_redis_has_quotes_only_if_it_needs_them() {
 }
 
 #[test]
-fn the_options_on_the_command_line_of_sshd_count() {
+fn the_options_on_the_command_line_of_sshd_count_and_its_names_have_any_case() {
     for line in
         ["/usr/sbin/sshd -D -oCiphers=a,b ", "sshd: /usr/sbin/sshd -D -oCiphers=a,b [listener] 0 of 10-100 startups"]
     {
-        let script =
-            format!("cat() {{ echo self; }}; tr() {{ echo '{line}'; }}; sshd() {{ echo \"$*\"; }}; _sshd_settings");
-        assert_eq!(run("crates/core/src/catalog/library/host.sh", &script), (0, "-T -D -oCiphers=a,b".into()));
+        let script = format!(
+            "cat() {{ echo self; }}; tr() {{ echo '{line}'; }}; sshd() {{ echo \"Options $*\"; }}; _sshd_settings"
+        );
+        assert_eq!(run("crates/core/src/catalog/library/host.sh", &script), (0, "options -T -D -oCiphers=a,b".into()));
     }
 }
 

@@ -57,7 +57,7 @@ ss -ltnpH 2>/dev/null | sed -nE 's/^[^ ]+ +[^ ]+ +[^ ]+ +[^ ]*:([0-9]+) .*pid=([
     [ -z "$unit" ] || say trait needs "$unit" "$server"
   done
 done | sort -u
-if [ -n "${SUDO_USER-}" ] && PATH=$PATH:/usr/sbin sshd -T 2>/dev/null | grep -qE '^(permitrootlogin no$|allowusers |allowgroups )'; then
+if [ -n "${SUDO_USER-}" ] && PATH=$PATH:/usr/sbin sshd -T 2>/dev/null | grep -qiE '^(permitrootlogin no$|allowusers |allowgroups )'; then
   say input service copy_user "$SUDO_USER"
 fi
 # data_below FOLDER: prints the folders with data in the tree of a program.
@@ -69,6 +69,13 @@ data_below() {
 of_users() {
   users=" $users" awk 'ENVIRON["users"] == " " || index(ENVIRON["users"], " " $1 " ") || index(ENVIRON["users"], " " $2 " ") {
     print substr($0, length($1 $2) + 3) }'
+}
+# recent_folders UNIT: prints the folders in which its users have written lately, outside the trees of its programs.
+recent_folders() {
+  trees=$(_sv_web_applications "$1" | cut -f 2; _sv_programs_of "$1" | sed -nE 's,^(/(var/www|var/lib|srv|opt)/[^/]+)/.*,\1,p')
+  # shellcheck disable=SC2046
+  _sv_recent_files "$trees" $(_sv_processes "$1") | sed 's,/[^/]*$,,' | sort -u | head -n 30 |
+    while IFS= read -r folder; do _sv_top_folder "$folder" "$trees"; done | sort -u
 }
 # folders_of UNIT: prints where it may have its state.
 folders_of() {
@@ -89,12 +96,13 @@ folders_of() {
     _sv_written_files $(_sv_processes "$1") | sed -E 's|/[^/]*$||; s|^(/var/lib/)(private/)?([^/]+).*|\1\3|; s/^/Written=/' | sort -u
     # shellcheck disable=SC2086
     _sv_sqlite_files $users | sed 's|/[^/]*$||; s/^/Written=/'
+    recent_folders "$1" | sed 's/^/Written=/'
   } | while IFS='=' read -r key value; do
     case $key in
     User) value=$(getent passwd "$value" | cut -d : -f 6) ;;
     StateDirectory) value=${value:+/var/lib/${value%% *}} ;;
     esac
-    case ${value#[-!]} in /var/www/?* | /var/lib/?* | /srv/?* | /opt/?* | /home/?* | /data*) value=${value#[-!]} ;; *) continue ;; esac
+    case ${value#[-!]} in /var/www/?* | /var/lib/?* | /srv/?* | /opt/?* | /home/?* | /data* | /mnt/?* | /var/spool/?*) value=${value#[-!]} ;; *) continue ;; esac
     if _sv_program_in "$value" "$(_sv_programs_of "$1")" >/dev/null; then data_below "$value"; else say "${value%/}"; fi
   done
 }
@@ -104,10 +112,9 @@ say_folder() {
   if [ -z "$mount" ] || [ ! -d "$2" ]; then return 0; fi
   case $(findmnt -n -r -o FSTYPE,SOURCE -T "$2" | tail -n 1 | tr ' ' :):$(stat -c %i "$2") in
   *:/dev/drbd*) method=drbd ;;
-  nfs* | cifs:* | ceph:* | gfs2:* | ocfs2:* | fuse.glusterfs:*) method=shared ;;
   btrfs:*:256) if [ "$mount" = "$2" ]; then method=rsync; else method=btrfs; fi ;;
   zfs:* | fuse.zfs:*) if [ "$mount" = "$2" ]; then method=zfs; else method=rsync; fi ;;
-  *) method=rsync ;;
+  *) if _disk_is_shared "$2"; then method=shared; else method=rsync; fi ;;
   esac
   printf 'folder\t%s\t%s\t%s\t%s\n' "$1" "$2" "$method" "$mount"
 }
@@ -191,9 +198,7 @@ if [ -x /opt/xcat/bin/lsxcatd ]; then
   [ -z "$shared" ] || say value shared "$shared"
   if ! mountpoint -q "${shared:=/HA}" && { [ -L /etc/xcat ] || findmnt -sn -o OPTIONS "$shared" | grep -qw noauto; }; then
     say input xcat shared_on active
-    ! command -v exportfs >/dev/null || say input xcat nfs_exports move
   fi
-  [ ! -d /etc/postgresql ] || say input xcat db_rules sync
   say input xcat own_lines /etc/xcat/own-lines
   master=$(timeout 10 /opt/xcat/bin/lsdef -t site -i master 2>/dev/null </dev/null | sed -n 's/^ *master=//p')
   networks=$(timeout 10 /opt/xcat/bin/lsdef -t network -l 2>/dev/null </dev/null) || :

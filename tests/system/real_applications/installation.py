@@ -104,18 +104,23 @@ def a_failover_to_a_full_disk_is_refused(hosts: Site) -> None:
     hosts.on(B, "umount /srv/data/notes")
 
 
-def data_outside_the_folders_is_a_warning(hosts: Site) -> None:
+def data_outside_the_folders_refuses_a_planned_failover(hosts: Site) -> None:
     hosts.both(BOTH)
     hosts.set_inputs({"name": "notes", "folders": ["/srv/data/notes/uploads"]})
     hosts.hawiz("setup", A, B, "--yes")
     hosts.hawiz("activate", "--on", A, "--yes")
-    hosts.hawiz("check", "failover", "--strict", code=4, says="`data in /srv/data/notes/notes.db` differs: it is outside `folders`")
+    hosts.hawiz("failover", "--yes", code=4, says="data in /srv/data/notes/notes.db")
+    assert hosts.on(A, "systemctl is-active notes") == "active"
 
 
 def short_writes_and_a_dead_application_behind_a_web_server_are_named(hosts: Site) -> None:
     protect(hosts, "/srv/data/notes")
     hosts.on(A, "install -D -o notes /etc/hostname /var/lib/php/sessions/sess_1")
-    hosts.hawiz("check", "failover", says="recent files in /var/lib/php/sessions")
+    hosts.hawiz("check", "failover", "--strict")
+    hosts.on(A, "install -D -o notes /etc/hostname /var/lib/php/uploads/2027/picture")
+    hosts.hawiz("failover", "--yes", code=4, says="data in /var/lib/php")
+    hosts.hawiz("setup", "all", "--yes")
+    hosts.hawiz("failover", "--from", A, "--unplanned", "--dryrun", says="also keeps data in /var/lib/php")
     gateway = "printf 'HTTP/1.0 502 Bad Gateway\\r\\n\\r\\n' >/run/502"
     hosts.on(A, f"{gateway}; systemd-run -q -u gateway socat TCP-LISTEN:80,fork,reuseaddr 'SYSTEM:sed -n /^.$/q; cat /run/502'")
     hosts.set_input("port", "80")
@@ -135,7 +140,7 @@ STORY = Story(
     site(),
     [
         other_settings_and_programs_are_warnings,
-        data_outside_the_folders_is_a_warning,
+        data_outside_the_folders_refuses_a_planned_failover,
         a_full_disk_of_the_standby_shows_in_status,
         short_writes_and_a_dead_application_behind_a_web_server_are_named,
         linked_files_and_named_certificates_count,

@@ -95,15 +95,18 @@ _compose_kind() {
     /etc/hostname/ | /etc/timezone/ | /etc/machine-id/ | /etc/resolv.conf/ | /etc/os-release/ | /etc/passwd/ | \
     /etc/group/ | /lib/modules/* | /usr/lib/modules/* | /usr/share/zoneinfo/*) echo system; return ;;
   esac
-  case $(timeout 5 stat -f -c %T "$1" 2>/dev/null) in
-    nfs* | cifs | smb* | ceph | gfs* | ocfs2 | lustre | fuse) echo shared; return ;;
-  esac
+  if _disk_is_shared "$1"; then echo shared; return; fi
   if [ -f "$1" ]; then
     case $2$1 in true/etc/* | true/usr/* | false*) echo file ;; *) echo written ;; esac
   elif [ -e "$1" ] && [ ! -d "$1" ]; then
     echo system
   elif _compose_is_of_node "$1"; then
-    if [ "$2" = true ]; then echo foreign; else echo system; fi
+    case $2${1%/}/ in
+      true/ | true/bin/ | true/boot/* | true/etc/* | true/lib/ | true/sbin/ | true/usr/*) echo system ;;
+      true/var/lib/?* | */.ssh/*) echo system ;;
+      true*) echo foreign ;;
+      *) echo system ;;
+    esac
   else
     case $2$1 in false/etc/* | false/usr/* | false/lib/*) echo file ;; *) echo folder ;; esac
   fi

@@ -41,3 +41,16 @@ _disk_overwrite() {
   # only afterwards: a power cut must not leave it empty
   cat "$2" 1<>"$1" && dd if=/dev/null of="$1" bs=1 seek=$(($(wc -c <"$2"))) 2>/dev/null && _disk_flush "$1"
 }
+_disk_is_network() {
+  # TYPE, as findmnt prints it: whether several hosts can mount one such file system.
+  # `stat -f` cannot tell FUSE mounts apart
+  case $1 in
+  nfs* | cifs | smb* | ceph | gfs* | gpfs | ocfs2 | lustre) ;;
+  fuse.glusterfs | fuse.sshfs | fuse.ceph* | fuse.rclone | fuse.s3fs) ;;
+  *) return 1 ;;
+  esac
+}
+_disk_is_shared() {
+  # PATH: whether it is on such a file system
+  _disk_is_network "$(timeout 5 findmnt -n -o FSTYPE -T "$1" 2>/dev/null | tail -n 1)"
+}

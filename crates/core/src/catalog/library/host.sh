@@ -112,11 +112,13 @@ hostname_is() {
   [ "$_h" = "$1" ]
 }
 _sshd_settings() {
-  # [OPTION...]: prints the SSH server's settings, if they can be read. RHEL 8 has its crypto policy on the command line
+  # [OPTION...]: prints the SSH server's settings, if they can be read, with their names in lower case.
+  # RHEL 8 has its crypto policy on the command line
   _options=$({ tr '\0' ' ' <"/proc/$(cat /run/sshd.pid)/cmdline"; } 2>/dev/null |
     sed -n 's/ \[listener\].*//; s/^[^-]*sshd -/-/p')
   # shellcheck disable=SC2086
-  (set -f; PATH=$PATH:/usr/sbin; sshd -T $_options "$@" || sshd -T "$@") 2>/dev/null || :
+  (set -f; PATH=$PATH:/usr/sbin; sshd -T $_options "$@" || sshd -T "$@") 2>/dev/null |
+    awk '{ print tolower($1) substr($0, length($1) + 1) }'
 }
 _sshd_login() {
   # prints how the boot guards of other nodes log in to this one: USER,PORT,TYPE,KEY, with the key of its SSH server

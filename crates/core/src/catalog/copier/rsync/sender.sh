@@ -2,10 +2,7 @@
 # The sender of a copy by rsync. rsync gets the paths that the lists show, and walks no tree.
 
 check_file_system() {
-  case $type in
-    nfs* | cifs | smb3 | ceph | gfs2 | ocfs2 | lustre | fuse.glusterfs | fuse.sshfs | fuse.ceph*)
-      die "$folder on $node is on shared storage ($type), so it must not be copied. Use data = \"shared\"" ;;
-  esac
+  ! _disk_is_network "$type" || die "$folder on $node is on shared storage ($type), so it must not be copied. Use data = \"shared\""
 }
 check_sendable() { :; }
 offered() { echo "lists,$(kept_ids | tr '\n' ,)"; }
