@@ -7,6 +7,7 @@ _xcat_facts() {
   defects=$(xcat_defects) || [ "$node" = "$from" ] || exit 126
   printf '%s\n' "$defects" | sed "/^\$/d; s/^/$class\t/"
   printf 'other\tversion of xCAT\t%s\n' "$({ rpm -q --qf '%{VERSION}' xCAT-server || dpkg-query -W -f '${Version}' xcat-server; } 2>/dev/null)"
+  _xcat_link_facts
   [ "$node" = "$from" ] && class=warning || class=own
   _xcat_provided | sed "s/^/$class\t/"
   { _sv_job_facts "$xcat_jobs" "$all"; _xcat_host_facts "$xcat_other_hosts"; } | _files_leave_out

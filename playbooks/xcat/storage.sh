@@ -149,6 +149,8 @@ xcat_copy() {
   fi
   if [ -d "$shared$1" ]; then find "$shared$1" -depth -type d -exec rmdir {} \;; fi
   rsync -aH --delete --numeric-ids "$1/" "$part/"
+  # In a pass of their own, because NFS refuses most of them. _xcat_warn_of_attributes has said so.
+  rsync -aHAX --numeric-ids "$1/" "$part/" 2>/dev/null || echo "note: $shared has not taken all ACLs and extended attributes of $1" >&2
   # From its new place a relative link would lead somewhere else.
   xcat_links_out "$1" | while IFS=$(printf '\t') read -r path target how; do
     if [ "$how" = relative ]; then ln -sfnT "$target" "$part/$path"; fi
