@@ -6,11 +6,14 @@ _pm_fencing() {
   printf '%s\n' "$option_xml" | tags cluster_options "stonith-enabled fencing-enabled" | awk '{ print $1 == "-" ? $2 : $1 }'
 }
 
+# _pm_fencing_option: prints the name under which the cluster has that option.
+_pm_fencing_option() { if in_cib "//crm_config//nvpair[@name='fencing-enabled']" 2>/dev/null; then echo fencing-enabled; else echo stonith-enabled; fi; }
+
 # _pm_fencing_is_on: says what follows if it is not.
 _pm_fencing_is_on() {
   is_on=$(_pm_fencing) || return
   case $is_on in true) echo "stonith-enabled: true"; return 0 ;; false) ;; *) return 126 ;; esac
-  echo "fencing is off (stonith-enabled=false). If the nodes lose contact, two of them can run $group"
+  echo "fencing is off ($(_pm_fencing_option)=false). If the nodes lose contact, two of them can run $group"
   return 1
 }
 
@@ -19,7 +22,7 @@ _pm_check_fencing() {
   fencing_code=0
   fencing_said=$(_pm_fencing_is_on) || fencing_code=$?
   [ "$fencing_code" = 1 ] || { echo "$fencing_said"; return "$fencing_code"; }
-  [ -z "$fence_name" ] || { echo "fencing is off. Turn it on: crm_attribute --name stonith-enabled --update true"; return 1; }
+  [ -z "$fence_name" ] || { echo "fencing is off. Turn it on: crm_attribute --name $(_pm_fencing_option) --update true"; return 1; }
   echo "warning: $fencing_said" >&2
   _node_skip "the cluster does not fence"
 }

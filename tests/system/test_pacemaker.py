@@ -308,6 +308,22 @@ def test_a_split_brain_is_named_and_no_failover_confirms_it(pair: Pair) -> None:
     until(lambda: pair.console.read("check", "failover").code == 0, "the nodes have contact again")
 
 
+def test_without_fencing_a_node_does_not_return_beside_an_active_one_that_it_cannot_see(pair: Pair) -> None:
+    pair.run("crm_attribute --name stonith-enabled --update false")
+    if pair.roles()[0] != "nodeb":
+        pair.hawiz(0, "failover", "--to", "nodeb")
+    pair.hawiz(0, "run", "drain", "--on", "nodea")
+    repair = pair.hosts.cut_off("nodeb")
+    try:
+        until(lambda: "OFFLINE: [ nodeb" in pair.hosts.on("nodea", "crm_mon -1"), "nodea has noticed it")
+        assert pair.console.read("run", "back", "--on", "nodea", "--yes").code == NOT_READY
+        assert not pair.hosts.has_address("nodea", pair.subject.address)
+    finally:
+        repair()
+    until(lambda: "OFFLINE" not in pair.hosts.on("nodea", "crm_mon -1"), "the nodes have contact again")
+    pair.hawiz(0, "run", "back", "--on", "nodea")
+
+
 def test_without_fencing_a_lost_node_is_confirmed_and_a_drained_one_returns_alone(pair: Pair) -> None:
     """It comes last, because it leaves a node without power."""
     pair.run("crm_attribute --name stonith-enabled --update false")
