@@ -6,8 +6,18 @@ imds() {
   curl -sSf -m 5 --noproxy '*' -H "X-aws-ec2-metadata-token: $imds_token" "http://169.254.169.254/latest/meta-data/$1" || return 126
 }
 
-# ec2 …: the AWS CLI, in the cluster's region, as text for programs
-ec2() { aws ec2 "$@" --region "$region" --output text; }
+# ec2 …: the AWS CLI, in the cluster's region, as text for programs. EC2 may not know for some seconds what it has just created, so a
+# call that builds on that is repeated.
+ec2() {
+  case $1 in create-* | attach-* | associate-* | authorize-* | modify-* | run-*) ;; *) aws ec2 "$@" --region "$region" --output text; return ;; esac
+  for ec2_pause in 1 2 4 8 0; do
+    ec2_code=0
+    { ec2_said=$(aws ec2 "$@" --region "$region" --output text 2>&1 >&3) || ec2_code=$?; } 3>&1
+    case $ec2_code:$ec2_said in [!0]*'.NotFound)'*) sleep "$ec2_pause" ;; *) break ;; esac
+  done
+  [ -z "$ec2_said" ] || printf '%s\n' "$ec2_said" >&2
+  return "$ec2_code"
+}
 
 # no_if ERRORS COMMAND…: the AWS CLI ends with 253, 254 or 255 for every failure, so only its words tell a "no" from a failure to ask.
 # ERRORS is an extended regular expression for those that mean "no".

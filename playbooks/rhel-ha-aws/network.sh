@@ -125,3 +125,10 @@ _aws_allocate_public_address() {
   fi
   printf '%s\n' "$new"
 }
+
+# _aws_shared_volume: prints the id of the shared volume in the nodes' availability zone. Fails if there is none.
+_aws_shared_volume() {
+  found=$(ec2 describe-volumes --filters "Name=tag:Name,Values=$volume_name" "Name=availability-zone,Values=$az" \
+    "Name=status,Values=creating,available,in-use" --query 'Volumes[0].VolumeId') || exit
+  case $found in vol-*) echo "$found" ;; *) echo "there is no volume of that name in $az" >&2; return 1 ;; esac
+}
