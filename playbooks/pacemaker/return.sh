@@ -46,7 +46,8 @@ _pm_activity() {
 _pm_unseen_nodes() {
   local nodes
   [ "$(_pm_offline _pm_fencing 2>/dev/null)" != true ] || return 0
-  nodes=$(_pm_corosync_nodes) && [ -n "$nodes" ] || { echo "the nodes cannot be read from /etc/corosync/corosync.conf" >&2; return 126; }
+  nodes=$(_pm_corosync_nodes) || nodes=
+  [ -n "$nodes" ] || { echo "the nodes cannot be read from /etc/corosync/corosync.conf" >&2; return 126; }
   { corosync-quorumtool -l 2>/dev/null || :; printf '%s\n' next "$nodes"; } | awk -v "own=$node" '
     $0 == "next" { is_configured = 1; next }
     !is_configured { is_seen[$1]; is_seen[$NF]; next }

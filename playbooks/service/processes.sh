@@ -124,7 +124,7 @@ END
 _sv_top_folder() {
   while :; do
     case ${1%/*} in /var/lib | /var/spool | /var/www | /var | /srv | /opt | /mnt | '') break ;; esac
-    [ "$(stat -c %u "$1")" = "$(stat -c %u "${1%/*}")" ] && [ "$(stat -c %u "$1")" != 0 ] || break
+    case $(stat -c %u "$1") in 0) break ;; "$(stat -c %u "${1%/*}")") ;; *) break ;; esac
     case "$2
 " in *"${1%/*}/"* | *"${1%/*}
 "*) break ;; esac
