@@ -28,12 +28,20 @@ _guard_fits() {
 # _guard_passes UNIT: prints the files that let this unit start once. Another server of the host has another guard.
 _guard_passes() { systemctl show -p ExecStartPre "$1" | sed -n 's|.* /etc/hawiz/guard/\([^ ]*\) .*|/run/hawiz-\1|p'; }
 
+# _guard_start_again CODE UNIT PASS...: after a start has failed so. systemd may have joined it to an earlier one, whose guard had decided
+# already. That leaves the pass unused.
+_guard_start_again() {
+  [ -e "${3-}" ] || return "$1"
+  systemctl start "$2"
+}
+
 # _guard_start UNIT: starts it without a question to the other nodes.
 _guard_start() {
   guard_code=0 guard_passes=$(_guard_passes "$1")
   systemctl reset-failed "$1" 2>/dev/null || :
   for guard_file in $guard_passes; do touch "$guard_file"; done
-  systemctl start "$1" || guard_code=$?
+  # shellcheck disable=SC2086
+  systemctl start "$1" || _guard_start_again $? "$1" $guard_passes || guard_code=$?
   for guard_file in $guard_passes; do rm -f "$guard_file"; done
   return "$guard_code"
 }

@@ -59,6 +59,17 @@ fn a_start_gets_only_the_pass_of_its_own_unit() {
     assert_eq!(run("playbooks/guard/guard.sh", script), (0, "/run/hawiz-valkey-6380".into()));
 }
 
+#[test]
+fn a_start_is_repeated_only_if_it_has_joined_one_that_left_its_pass_unused() {
+    for (first_start, wanted) in [("", (0, "second start")), ("rm pass;", (3, ""))] {
+        let script = format!(
+            "systemctl() {{ [ $1 = start ] || return 0; if mkdir once 2>/dev/null; then {first_start} return 3; fi; echo second start; }}
+            _guard_passes() {{ echo pass; }}; _guard_start unit"
+        );
+        assert_eq!(run("playbooks/guard/guard.sh", &script), (wanted.0, wanted.1.into()));
+    }
+}
+
 /// Runs a script beside a segment of WAL of 32 KiB. Only its first page is written; its records are in octal.
 fn beside_wal(records: &str, script: &str) -> String {
     let script = format!(
