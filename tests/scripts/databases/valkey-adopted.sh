@@ -132,7 +132,8 @@ case_what_only_a_dead_server_has_is_kept() {
   ask vip SET only-on-b 1
   crash b
   ask a REPLICAOF "$vip" 6379
-  refused 0 "any such write is lost" failover --from b --to a --yes
+  refused 4 "any such write is lost" failover --from b --to a --yes
+  hz failover --from b --to a --yes --override data=test
   [ "$(ask vip SET third 1)" = OK ]
   refused 4 "rejoin/replace-the-data-of-target" run rejoin --on b --yes
   typed rejoin/replace-the-data-of-target b run rejoin --on b --yes

@@ -87,7 +87,8 @@ def test_activate_refuses_a_standby_that_is_behind(pair):
 
 def test_a_former_primary_is_compared_with_the_moment_of_the_promotion(pair):
     pair.put(a=("down", 7))
-    pair.hawiz("failover", "--from", "a", "--to", "b", "--yes", says="that is lost")
+    pair.hawiz("failover", "--from", "a", "--to", "b", "--yes", code=4, says="that would be lost")
+    pair.hawiz("failover", "--from", "a", "--to", "b", "--yes", "--override", "data=a cannot start")
     pair.put(a=("idle", 7), b=("primary", 9))
     pair.hawiz("run", "rejoin", "--on", "a", "--yes", code=4, says="b at its promotion: 5")
     pair.hawiz("run", "clone", "--on", "a", "--yes", *pair.answers("clone/copy", "a"))
@@ -96,7 +97,7 @@ def test_a_former_primary_is_compared_with_the_moment_of_the_promotion(pair):
 
 def test_no_check_certifies_a_dead_source_whose_position_is_unknown(pair):
     pair.put(a=("down", "unreadable"))
-    said = pair.hawiz("failover", "--from", "a", "--to", "b", "--yes", "--output", "json")
+    said = pair.hawiz("failover", "--from", "a", "--to", "b", "--yes", "--override", "data=a cannot start", "--output", "json")
     outcome, = [line for line in said.splitlines() if '"step-finished"' in line and "failover/after/complete" in line]
     assert '"skipped"' in outcome
     pair.hawiz("report", says="Accepted data loss")
