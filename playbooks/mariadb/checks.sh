@@ -41,7 +41,7 @@ _my_supported() {
     echo "$node takes writes and replicates from the source $link_host, which is not a node of the site file. A failover would not move that connection" >&2
     return 1
   fi
-  my_said=$(_my_client --column-names -E -e "show master status") || return
+  my_said=$(_my_fields "show master status") || return
   my_x=${link_filters:-$my_filters}$(printf '%s\n' "$my_said" | sed -n 's/^ *\(Binlog_[A-Za-z]*_DB\): \(..*\)/ \1=\2/p' | tr -d '\n')
   [ -n "$my_x" ] || return 0
   my_said=$(my_lacks | grep -e log_bin -e log_slave_updates -e bind_address | paste -s -d , -)

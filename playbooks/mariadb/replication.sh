@@ -6,7 +6,7 @@
 my_field() { printf '%s\n' "$2" | sed -n "s/^ *$1: //p"; }
 
 # my_slave [STATEMENT]: the status of all connections to a source, and the result of another statement in the same form.
-my_slave() { _my_client --column-names -E -e "show all slaves status; ${1-}"; }
+my_slave() { _my_fields "show all slaves status" "$@"; }
 
 # _my_read_link TEXT: sets my_links, the number of connections, and the variables link_* from the text of my_slave. Of several connections the one
 # to the address counts. A promotion waits for it, so it starts no program.

@@ -1,37 +1,4 @@
-# Asks, starts and stops the server of this node.
-
-# _my_client OPTION...: the client at this node's own server, whatever format the configuration prefers. If it fails, the result is unknown.
-# The socket needs no TLS, which would make each call several times slower.
-_my_client() {
-  _my_is_awake || return 126
-  { my_remarks=$(exec mariadb ${node_defaults:+"--defaults-file=$node_defaults"} --connect-timeout=20 --skip-ssl --skip-table --skip-vertical \
-    --skip-force "$@" 2>&1 >&3) && return; } 3>&1
-  # Its remarks about the configuration would hide the cause. The statement that it repeats may hold a password or a row.
-  printf '%s\n' "$my_remarks" | awk -v "hides=${my_has_secret-}" '
-    /^ERROR / { is_statement = 0 }
-    /^--------------$/ { is_statement = 1 }
-    is_statement || /^(Info|Warning): / { next }
-    hides && sub(/\047.*/, "...") { print; exit }
-    { print }' >&2
-  return 126
-}
-
-# _my_is_awake: false if a signal has stopped the package's server. Each client would wait for its time limit.
-_my_is_awake() {
-  [ -z "${node_defaults-}" ] || return 0
-  for my_pid_file in /run/mysqld/mysqld.pid /run/mariadb/mariadb.pid; do
-    if { read -r my_server <"$my_pid_file"; } 2>/dev/null; then _node_is_awake "$my_server" || return; fi
-  done
-}
-
-# sql [TEXT]: at this node's own server; without TEXT from standard input. If the server does not answer, the result is unknown.
-sql() { _my_client -NB ${1+-e "$1"}; }
-
-# _my_secret_sql: the same for standard input with a password, which an error or a log may quote.
-_my_secret_sql() { { printf %s "set sql_log_off = 1, slow_query_log = 0, sql_mode = ''; "; cat; } | (my_has_secret=1; _my_client -NB); }
-
-# _my_raw TEXT: the same for names of any alphabet, and for results that are statements.
-_my_raw() { _my_client --default-character-set=utf8mb4 --raw -NB -e "set sql_mode = ''; $1"; }
+# Finds the role of this node's server, and starts and stops it.
 
 # there ADDRESS [TEXT]: at the server there, as the user that replicates. A certificate need name only the virtual IP, if there is one.
 # The boot guard has no `vip`, and checks no name.
@@ -98,7 +65,7 @@ _my_is_held_by_guard() {
 # my_runs: is the server running? No only with evidence: there is no process and no open port, and its unit does not start it.
 my_runs() {
   my_find_data || return
-  if my_refusal=$(sql "do 0" 2>&1); then return 0; fi
+  if my_refusal=$(_my_rows "do 0" 2>&1); then return 0; fi
   if _my_process; then return 0; elif [ $? != 1 ]; then return 126; fi
   case $my_refusal in
     *"ERROR 200"[23]*"(2)"* | *"ERROR 200"[23]*"(111)"* | *"ERROR 200"[23]*"(115)"*) ;;        # no socket, or nobody behind it
@@ -128,7 +95,7 @@ my_runs() {
 my_role() {
   # Only MariaDB reads such a comment.
   set -- "select if(0 /*M! + 1 */, if(@@global.read_only in ('0', 'OFF'), 'primary', 'standby'), 'mysql'), substring_index(user(), '@', -1)"
-  if my_now=$(sql "$1" 2>&1); then
+  if my_now=$(_my_rows "$1" 2>&1); then
     case $my_now in mysql[[:space:]]*) _my_refuse_mysql; return 126 ;; esac
     case ${my_now#???????[[:space:]]} in
       localhost | 127.0.0.1 | ::1) case $my_now in primary* | standby*) echo "${my_now%%[[:space:]]*}"; return 0 ;; esac ;;

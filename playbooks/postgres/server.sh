@@ -1,4 +1,4 @@
-# Finds, asks, starts and stops the server of this node.
+# Finds, starts and stops the server of this node.
 #
 # "Down" needs evidence. Whatever cannot be seen ends with 126.
 
@@ -125,31 +125,6 @@ _pg_owner() {
 # as_pg COMMAND...: runs it as the user that PostgreSQL runs as.
 as_pg() {
   if [ "$(id -u)" = 0 ]; then runuser -u "$(_pg_owner)" -- "$@"; else "$@"; fi
-}
-
-# _pg_as_client COMMAND...: like as_pg, for a client. While the server runs, it takes
-# the server's ids without a session of PAM, which costs as much as the query.
-_pg_as_client() {
-  if [ -x /usr/bin/setpriv ] && [ ! -L /usr/bin/setpriv ] && _pg_ids self && [ "$pg_uid" = 0 ] &&
-    read -r pg_server 2>/dev/null <"$pg_data/postmaster.pid" && [ "/proc/$pg_server/cwd" -ef "$pg_data" ] &&
-    _pg_ids "$pg_server" && [ "$pg_uid" != 0 ]; then
-    # Without HOME a client finds its password file by its user.
-    (unset HOME; exec /usr/bin/setpriv --reuid "$pg_uid" --regid "$pg_gid" --groups "$pg_groups" "$@")
-  else
-    as_pg "$@"
-  fi
-}
-
-# _pg_ids PROCESS: sets pg_uid, pg_gid and pg_groups (with commas) to those of a process.
-_pg_ids() {
-  while read -r pg_field pg_numbers; do
-    case $pg_field in
-    Uid:) pg_uid=${pg_numbers%%[!0-9]*} ;;
-    Gid:) pg_gid=${pg_numbers%%[!0-9]*} pg_groups=$pg_gid ;;
-    Groups:) for pg_field in $pg_numbers; do pg_groups=$pg_groups,$pg_field; done; return 0 ;;
-    esac
-  done 2>/dev/null <"/proc/$1/status"
-  return 1
 }
 
 # _pg_write FILE: replaces the file by standard input, for the server's user only.
@@ -322,40 +297,6 @@ _pg_up() {
   pg_runs || { [ $? = 1 ] || exit 126; return 1; }
 }
 
-# sql TEXT, or `sql - -f` for standard input: asks this node's own server. If it
-# does not answer, the result is unknown.
-sql() {
-  pg_find || return
-  { read -r pg_master; read -r pg_x; read -r pg_x; read -r pg_port; read -r pg_socket; } \
-    2>/dev/null <"$pg_data/postmaster.pid" || { echo "PostgreSQL does not run" >&2; return 126; }
-  _node_is_awake "$pg_master" || return 126
-  # A standby answers nothing in serializable mode, which may be the default.
-  pg_x='-c default_transaction_isolation=read\\ committed'
-  if [ $# = 1 ] && [ -e "$pg_data/standby.signal" ]; then _pg_despite_replay _pg_query "$pg_x -c lc_messages=C" "$1"; else _pg_query "$pg_x" "$@"; fi
-}
-
-# _pg_despite_replay COMMAND...: runs it again if the standby has cancelled its query to replay WAL.
-_pg_despite_replay() {
-  for pg_attempt in 1 2 3 4 5; do
-    pg_code=0
-    { pg_trouble=$("$@" 2>&1 >&3) || pg_code=$?; } 3>&1
-    case $pg_code,$pg_trouble in [!0]*"conflict with recovery"*) ;; *) break ;; esac
-  done
-  [ -z "$pg_trouble" ] || printf '%s\n' "$pg_trouble" >&2
-  return "$pg_code"
-}
-
-# _pg_query OPTIONS TEXT [-f]: at the port and socket that `sql` has found.
-_pg_query() {
-  pg_x=$1
-  shift
-  set -- -XAtqw -v ON_ERROR_STOP=1 -h "${pg_socket:-localhost}" -p "$pg_port" "${2--c}" "$1" \
-    -d "dbname=postgres connect_timeout=30 options='${pg_options--c statement_timeout=0 -c jit=off} $pg_x'"
-  _pg_as_client "$pg_bin/psql" -U postgres "$@" && return
-  # initdb names the superuser after the owner of the data.
-  [ $? = 2 ] && [ "$(_pg_owner)" != postgres ] && as_pg "$pg_bin/psql" "$@" || return 126
-}
-
 # _pg_server_value NAME: prints an expression of SQL for the server's value of a
 # setting. The role or the database of this session may have another one.
 _pg_server_value() {
@@ -449,7 +390,8 @@ _pg_start() {
     if sql "select 1" >/dev/null 2>&1; then kill "$pg_start" 2>/dev/null || :; pg_start=; break; fi
     sleep 0.05
   done
-  if [ -n "$pg_start" ]; then wait "$pg_start" || pg_done=$?; fi
+  # shellcheck disable=SC2086
+  if [ -n "$pg_start" ]; then wait "$pg_start" || _guard_start_again $? "$pg_unit" $pg_passes || pg_done=$?; fi
   for pg_pass in $pg_passes; do rm -f "$pg_pass"; done
   [ "$pg_done" = 0 ] || { journalctl -q -n 30 -o cat -u "$pg_unit" 2>/dev/null || :; _pg_collected_log "$pg_began"; } | _pg_cause
   return "$pg_done"

@@ -148,7 +148,7 @@ fn a_query_that_a_standby_has_cancelled_is_repeated_and_no_other() {
         let script = format!(
             "ask() {{ if mkdir once 2>/dev/null; then echo '{error}' >&2; return 126; fi; echo 1; }}; _pg_despite_replay ask"
         );
-        assert_eq!(run("playbooks/postgres/server.sh", &script), (wanted.0, wanted.1.into()));
+        assert_eq!(run("playbooks/postgres/client.sh", &script), (wanted.0, wanted.1.into()));
     }
 }
 

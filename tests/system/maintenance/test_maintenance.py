@@ -37,6 +37,11 @@ def test_accounts_and_logs_of_a_database(script: Script, case: str) -> None:
     script.play(case)
 
 
+@cases({kind: in_python(kind, f"maintenance.counts {kind}") for kind in ("postgres", "mariadb")})
+def test_counts_of_a_database(script: Script, case: str) -> None:
+    script.play(case)
+
+
 @cases(in_python("xcat", "maintenance.xcat"))
 def test_days_of_xcat(script: Script, case: str) -> None:
     script.play(case)

@@ -13,6 +13,7 @@ hz_beat() {
 hz_text() { # tag text
   # hawiz uses its own umask for its files; a step gets the one of the login.
   [ -z "${hz_umask-}" ] || umask "$hz_umask"
+  [ -z "${hz_shared-}" ] || exec 7<&- 8<&- 9<&-
   set -eu
   eval "hawiz_text() { :; $2
 }"
@@ -80,6 +81,24 @@ hz_plain() { # escapes: hz_v
   hz_v=$(hz_put "$1"; echo .)
   hz_v=${hz_v%.}
 }
+# Holds the pipes by which the checks share one client of a server (playbooks/node/client.sh). Most
+# shells make a pipe for a short here-document, which needs neither a process nor a file.
+hz_share() {
+  command exec 7<<END 8<<END 9<<END || return
+-
+END
+-
+END
+closed
+END
+  [ -p "/proc/$$/fd/9" ] && [ "/proc/$$" -ef /proc/self ] && read -r hz_x <&7 && read -r hz_x <&8 &&
+    command exec 7<>"/proc/$$/fd/7" 9<>"/proc/$$/fd/9" && hz_shared=1
+} 2>/dev/null
+# Gives the server up if a check of that session waits for it, and so has taken the line of pipe 9.
+hz_give_up() { # pid
+  [ -n "${hz_shared-}" ] && { echo late >&9 && read -r hz_x <&9; } 9<>"/proc/$1/fd/9" || return
+  [ "$hz_x" != late ] || { read -r hz_x <&9; echo late >&9; hz_late=1; }
+} 2>/dev/null
 hz_kill() { # seq pid
   hz_begin "$1"
   kill -KILL "-$2" 2>/dev/null

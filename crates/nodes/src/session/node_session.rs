@@ -30,6 +30,8 @@ use std::time::Duration;
 pub(super) const RECONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// An older connection failure is not reused: the node may be back.
 pub(super) const FAILURE_MAX_AGE: Duration = Duration::from_secs(5);
+/// If the late checks of a survey have had so much time, a server that keeps one waiting is not asked again.
+const SERVER_PATIENCE: Duration = Duration::from_secs(10);
 /// Of longer output the beginning and the end are kept.
 const LOOK_CAP: usize = 2 * LONGEST;
 const _: () = assert!(LOOK_CAP == hawiz_core::records::comparison::LONGEST_OUTPUT);
@@ -63,6 +65,10 @@ pub struct NodeSession {
     pub(super) max_wait: Option<Duration>,
     /// The same for commands that only read; see [`super::survey`].
     pub(super) answer_limit: Option<AnswerLimit>,
+    /// The checks share one client of the node's server. Only a session that changes nothing can allow that.
+    pub(super) shares_client: bool,
+    /// The sum of the deadlines that checks have missed.
+    late_for: Duration,
     /// Why a login failed that took longer than `answer_limit`. The command does not wait for it again.
     pub(super) slow_failure: Option<ConnectError>,
     /// The other nodes do not reach it either; see [`super::peers`].
@@ -147,6 +153,8 @@ impl NodeSession {
             finished_connect: None,
             max_wait: None,
             answer_limit: None,
+            shares_client: false,
+            late_for: Duration::ZERO,
             slow_failure: None,
             is_lost: Arc::default(),
             connect_started: Duration::ZERO,
@@ -200,7 +208,7 @@ impl NodeSession {
                 (None, None, Some(limit)) => self.open_for_answer(limit)?,
                 (None, None, None) => self.pending_connect.take().and_then(|e| e.recv().ok()),
             };
-            let (link, greeting) = match opened_early {
+            let (mut link, greeting) = match opened_early {
                 Some((Ok(opened), _)) => opened,
                 // The failure is recent, so another attempt would fail as well.
                 Some((Err(error), finished_at)) if now().saturating_sub(finished_at) < FAILURE_MAX_AGE => {
@@ -208,6 +216,9 @@ impl NodeSession {
                 }
                 _ => self.connector.connect()?,
             };
+            if self.shares_client {
+                link.queue_before(b"hz_share");
+            }
             self.link = Some(link);
             self.greeting = Some(greeting);
             self.replica.reset_in_flight();
@@ -307,6 +318,11 @@ impl NodeSession {
     fn kill_look(&mut self, running: &mut RunningLook, output: &mut OutputPair) {
         let abandoned = if self.step.is_some() { self.second_channel.take() } else { self.link.take() };
         let Some(mut abandoned) = abandoned else { return };
+        if let Some(group) = abandoned.group.filter(|_| self.shares_client && self.late_for >= SERVER_PATIENCE)
+            && let Ok(link) = self.idle_channel()
+        {
+            link.queue_before(format!("hz_give_up {group}").as_bytes());
+        }
         self.kill_abandoned(&abandoned);
         let _ = stream::look(&mut abandoned, running, Duration::from_millis(100), output);
     }
@@ -401,6 +417,7 @@ impl NodeSession {
                 Ok(stream::reply(code, output, problem))
             }
             Ok(None) => {
+                self.late_for += deadline;
                 self.kill_look(&mut running, &mut output);
                 let problem = format!("{} {deadline:?} and was killed", hawiz_core::node_client::LATE);
                 Err(Broken::Late(stream::reply(None, output, Some(problem))))

@@ -40,8 +40,10 @@ impl Recalled {
 }
 
 impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
-    /// From now on a check that a node has answered is not sent again. For commands that only read.
+    /// From now on a check that a node has answered is not sent again, and the checks of a node share one client of its
+    /// server. For commands that only read.
     pub fn recalling_answers(mut self) -> Self {
+        self.sessions.iter_mut().for_each(|session| session.shares_client = true);
         self.recalled.get_or_insert_default();
         self
     }
