@@ -237,7 +237,8 @@ case_the_lost_commits_of_a_dead_server_are_counted_and_kept() {
   at b "insert into t values (4)"
   stop b immediate
   start a
-  refused 4 "hawiz activate --on b" failover --from b --to a --yes
+  refused 4 " activate --on b" failover --from b --to a --yes
+  [ "$(grep -o 'add --override [^ ;]*' "$dir/refused")" = "add --override data=REASON" ]
   refused 0 "with 2 commits that a lacks" failover --from b --to a --yes --override data=test
   primary=a
   ip neigh flush dev br0

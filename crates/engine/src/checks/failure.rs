@@ -8,7 +8,7 @@ use crate::command::failed::{CheckFailure, Failure};
 use crate::observe::outage;
 use crate::undo::consent::agrees_to_undo;
 use crate::{Context, EngineResult, Halt};
-use hawiz_core::plan::{OnFailure, Step, StepKind};
+use hawiz_core::plan::{DATA, OnFailure, Step, StepKind};
 use hawiz_core::question::{Answer, Choice, Question};
 use hawiz_core::records::event::{Event, Outcome};
 use std::time::Duration;
@@ -117,7 +117,9 @@ pub(crate) fn decide_after_failure(
             cx.run
                 .add_hint(format!("if the device does not work: on a terminal `hawiz resume` offers to attest {node}"));
         }
-        if !just_refuses && !step.is_change() && !cx.run.state.has_changed_anything() {
+        // The comparison of the data is no step of the plan, and names its own override.
+        let is_planned = step.id.split_once('@').is_none_or(|(id, _)| id != DATA);
+        if is_planned && !just_refuses && !step.is_change() && !cx.run.state.has_changed_anything() {
             cx.run.add_hint(format!("to go on in spite of this check, add --override {}=REASON", step.id));
         }
         return Err(halt);
