@@ -209,6 +209,16 @@ fn a_plain_text_password_of_a_fence_device_reaches_only_its_agent() {
 }
 
 #[test]
+fn a_fence_device_gets_a_secret_that_is_no_input_of_the_playbook() {
+    let cluster = pair(DEVICE);
+    let site = std::fs::read_to_string(cluster.dir.join("hawiz.toml")).unwrap().replace("{password}", "{bmc}");
+    cluster.write_file("hawiz.toml", &format!("{site}\n[secrets]\nbmc = [\"echo\", \"from-a-command\"]\n"));
+    let args = ["failover", "--from", "a", "--to", "b", "--unplanned", "--ask-each-stage"];
+    answer_prompts(&cluster, &args, &[("Type `a`", "a"), ("Continue?", "q")]).exits_with(6);
+    assert!(two_nodes::fence_requests(&cluster).iter().any(|line| line.contains("from-a-command")));
+}
+
+#[test]
 fn a_dry_run_shows_what_is_sent_to_the_fence_agent_and_asks_for_no_secret() {
     let cluster = pair(DEVICE);
     let mut args = vec!["failover", "--from", "a", "--to", "b", "--unplanned", "--dryrun"];

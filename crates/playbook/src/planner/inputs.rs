@@ -292,11 +292,12 @@ impl Planner<'_> {
             if out.iter().any(|s| s.name == *name) {
                 continue;
             }
-            let Some(input) = self.pb.input(name) else {
-                out.extend(self.site.fence_secrets().into_iter().find(|secret| secret.name == *name));
+            if let Some(in_plain_text) = self.site.fence_secrets().into_iter().find(|secret| secret.name == *name) {
+                out.push(in_plain_text);
                 continue;
-            };
-            let prompt = input.prompt.clone();
+            }
+            // The secret of a fence device need not be an input.
+            let prompt = self.pb.input(name).map(|input| input.prompt.clone()).unwrap_or_default();
             let argv = self.site.secrets.iter().find(|(n, _)| n.value == *name).map(|(_, a)| a.clone());
             out.push(plan::SecretSpec { name: name.clone(), prompt, argv, value: None });
         }
