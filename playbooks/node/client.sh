@@ -14,6 +14,7 @@ _node_may_ask() {
 
 # _node_ask KEY TEXT END COMMAND...: sends TEXT and END, in which MARK stands for a last line of the answer. Sets node_answer, or fails
 # if there is no shared client. COMMAND must replace its shell by the client. KEY tells the servers of a node apart.
+# shellcheck disable=SC2094 # These are different pipes.
 _node_ask() {
   local key="$1" text="$2" end="$3" state mark line code=1
   [ -n "${hz_shared-}" ] && read -r mark </proc/sys/kernel/random/uuid || return 1
@@ -22,8 +23,8 @@ _node_ask() {
   {
     IFS= read -r state <&9
     if [ "$state" = closed ]; then
-      # A descriptor of the caller may be a pipe whose reader waits for its end.
-      "$@" <&6 >&5 2>/dev/null 3>&- 4>&- 5>&- 6<&- 7>&- 8<&- 9>&- &
+      # Neither a `wait` of the caller nor the reader of one of its pipes must wait for the client.
+      ("$@" <&6 >&5 2>/dev/null 3>&- 4>&- 5>&- 6<&- 7>&- 8<&- 9>&- &)
       state="open $key"
     fi 6<"/proc/$$/fd/7" 5>"/proc/$$/fd/8"
     if [ "$state" = "open $key" ]; then

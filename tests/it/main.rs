@@ -75,6 +75,7 @@ mod secret_facts;
 mod secrets; // secrets stay secret
 mod service; // as its clients see it
 mod session; // the shell on a node
+mod shared_client; // one client of a server for all checks of a survey
 mod shipped_layout; // the size of the shipped playbooks, and where their scripts are
 mod simulator; // random playbooks and faults on the model of the nodes
 mod stored_answers; // answers files and site files that releases have accepted
