@@ -104,7 +104,8 @@ fn a_failed_command_does_not_print_a_password_of_the_node() {
         ("postgres", postgres, "_pg_setting primary_conninfo", "syntax error in file c line 3"),
         ("postgres", postgres, "echo 'FATAL: invalid string host=a password=s3cret' | _pg_cause; false", "FATAL"),
     ] {
-        let (code, said) = run(&format!("playbooks/{playbook}/*.sh"), &format!("{stand_in}\n{call}"));
+        let (code, said) =
+            run(&format!("playbooks/node/client.sh playbooks/{playbook}/*.sh"), &format!("{stand_in}\n{call}"));
         assert!(code != 0 && said.contains(cause) && !said.contains("s3cret"), "{call}: {code}: {said}");
     }
 }

@@ -316,7 +316,7 @@ fn the_boot_guard_tells_a_standby_that_is_ahead_from_one_that_has_diverged() {
 fn mysql_is_refused_by_name() {
     let refusal = "a has MySQL. This playbook supports only MariaDB. Use the playbook mysql";
     for (answer, wanted) in [("mysql\tlocalhost", (126, refusal)), ("primary\tlocalhost", (0, "primary"))] {
-        let (code, said) = run(r#"node=a answer=$1; sql() { echo "$answer"; }; my_role"#, &[answer]);
+        let (code, said) = run(r#"node=a answer=$1; _my_rows() { echo "$answer"; }; my_role"#, &[answer]);
         assert_eq!((code, said.as_str()), wanted, "a server that says {answer}");
     }
     // Without MariaDB's programs, only `mysqld` tells. Another name hides those of this machine.

@@ -15,7 +15,10 @@ fn in_session(script: &str) -> String {
 
 #[test]
 fn the_checks_of_a_server_start_one_client_and_get_their_own_answers() {
-    assert_eq!(in_session("echo \"$(ask db one)\"; ask db 'MARK\ntwo'; ask other three; ask db four"), "one MARK two own four 1");
+    assert_eq!(
+        in_session("echo \"$(ask db one)\"; ask db 'MARK\ntwo'; ask other three; ask db four"),
+        "one MARK two own four 1"
+    );
 }
 
 #[test]
@@ -26,7 +29,9 @@ fn after_an_error_each_query_needs_its_own_client() {
 #[test]
 fn a_server_is_given_up_only_if_the_late_check_was_waiting_for_it() {
     let late = "the server on a has not answered an earlier query, and was not asked again";
-    for (late_check, wanted) in [("ask db one", "one asked 1".into()), ("ask db one; read -r _ <&9", format!("one {late} 1"))] {
+    for (late_check, wanted) in
+        [("ask db one", "one asked 1".into()), ("ask db one; read -r _ <&9", format!("one {late} 1"))]
+    {
         // The session that replaces the late one has pipes of its own.
         let next = "sh -c '. \"$0/crates/nodes/src/session/look.sh\"; . \"$0/playbooks/node/client.sh\"
             node=a; hz_share; hz_give_up $1; ! _node_may_ask || echo asked' \"$0\" $$";
