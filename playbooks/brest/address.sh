@@ -1,10 +1,7 @@
 # Who holds the floating address.
 
 # holds: is the floating address on this server?
-holds() {
-  held=$(ip -o addr show to "$float_ip") || exit 126
-  [ -n "$held" ]
-}
+holds() { _host_has_address "$float_ip"; }
 
 # nobody_else: did no server hold the address without leading, when it was looked?
 nobody_else() {
@@ -15,7 +12,7 @@ nobody_else() {
 # announce: whoever has talked to another server under this address learns that it is here. Without, that takes up to a minute.
 # Neighbours learn from the sender's address. Habets' arping takes that from -S, not from -U, and fails when nobody answers, which nobody should.
 announce() {
-  dev=$(ip -o addr show to "$float_ip" | awk '{ print $2; exit }')
+  dev=$(_host_address "$float_ip" | awk '{ print $2; exit }')
   case $(arping -V 2>&1) in
     *Habets*) arping -U -c 3 -i "$dev" -S "$float_ip" "$float_ip" | grep '[1-9] packets transmitted' ;;
     *) arping -U -c 3 -I "$dev" "$float_ip" ;;
@@ -24,7 +21,7 @@ announce() {
 
 # _brest_address_is_released: fails if another machine answers an ARP request for the floating address.
 _brest_address_is_released() {
-  dev=$(ip -o addr show to "$float_ip" | awk '{ print $2; exit }')
+  dev=$(_host_address "$float_ip" | awk '{ print $2; exit }')
   case $(arping -V 2>&1) in
     *Habets*) heard=$(arping -0 -c 2 -i "$dev" "$float_ip" 2>&1) || : ;;
     *) heard=$(arping -D -c 2 -w 2 -I "$dev" "$float_ip" 2>&1) || : ;;

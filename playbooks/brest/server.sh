@@ -37,10 +37,7 @@ knows_itself() {
 }
 
 # stopped: is the management service of this server not running? That is a known state, though onezone gets no answer.
-stopped() {
-  unit_says=$(systemctl show -p ActiveState opennebula) || exit 126
-  [ "$unit_says" = ActiveState=inactive ] || [ "$unit_says" = ActiveState=failed ]
-}
+stopped() { _host_unit_is opennebula ActiveState inactive failed; }
 
 # without_id: a raft.conf on standard input, without the number of its server
 without_id() { sed 's/^\([[:space:]]*SERVER_ID[[:space:]]*=[[:space:]]*\)-\{0,1\}[0-9]*/\1/'; }
@@ -61,8 +58,8 @@ still_leads() {
 
 # newer_than UNIT FILE...: does it run, and was it started after these were last written? systemd tells whole seconds, but its link for the unit's start has the exact time.
 newer_than() {
-  unit_says=$(systemctl show -p ActiveState "$1") || return 126
-  if [ "$unit_says" != ActiveState=active ]; then echo "$1: $unit_says"; return 1; fi
+  unit_says=$(_host_unit "$1" ActiveState) || return
+  if [ "$unit_says" != active ]; then echo "$1 is $unit_says"; return 1; fi
   since=$(systemctl show -p ExecMainStartTimestamp "$1") || return 126
   since=$(date -d "${since#*=}" +%s) || return 126
   exact=$(stat -c %.9Y "/run/systemd/units/invocation:${1%.service}.service" 2>/dev/null) || exact=
@@ -89,8 +86,7 @@ site_enabled() {
 
 # _brest_unit_runs UNIT: a broken web interface is a reason to leave a leader, so that of a failover's source is only a warning.
 _brest_unit_runs() {
-  unit_state=$(systemctl show -p ActiveState "$1") || return 126
-  unit_state=${unit_state#ActiveState=}
+  unit_state=$(_host_unit "$1" ActiveState) || return
   case $unit_state in active | reloading) return 0 ;; esac
   if [ "$1" = opennebula ] || [ "$node" != "${from-}" ]; then echo "$1 is $unit_state"; return 1; fi
   echo "warning: $1 is $unit_state on $node, the source of the failover" >&2

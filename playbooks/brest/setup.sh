@@ -20,8 +20,7 @@ _brest_zone_is_created() {
 # _brest_no_zone_works: fails while the wizard runs or the zone has a leader. A rollback would lose its databases.
 _brest_no_zone_works() {
   if wizard_works; then echo "Brest's wizard is still running" >&2; exit 1; fi
-  unit_says=$(systemctl show -p ActiveState opennebula)
-  if [ "$unit_says" != ActiveState=active ]; then echo "opennebula does not run: no zone"; exit 0; fi
+  if ! _host_unit_is opennebula ActiveState active; then echo "opennebula does not run: no zone"; exit 0; fi
   rows=$(servers)
   case $rows in
     *" leader "*) echo "the zone works: its databases would be lost; use remove-server" >&2; exit 1 ;;
@@ -32,8 +31,7 @@ _brest_no_zone_works() {
 # _brest_restore_server: stops opennebula, restores the saved identity and database, disables the floating web site, and starts opennebula.
 _brest_restore_server() {
   # Where the wizard did not come there is nothing to put back.
-  unit_says=$(systemctl show -p ActiveState opennebula)
-  if [ "$unit_says" = ActiveState=active ] && cmp -s "$node_was/raft.conf" "$node_one_etc/one.d/raft.conf"; then
+  if _host_unit_is opennebula ActiveState active && cmp -s "$node_was/raft.conf" "$node_one_etc/one.d/raft.conf"; then
     rows=$(servers)
     if [ -z "$rows" ]; then echo "$node is unchanged"; exit 0; fi
   fi

@@ -40,11 +40,11 @@ _guard_survives_drop_ins() {
 
 # _guard_has_running_unit UNIT: fails if another unit has started the server at $port.
 _guard_has_running_unit() {
-  guard_pid=$(ss -Hltnp "sport = :$port" 2>/dev/null | sed -n '1 s/.*pid=\([0-9]*\).*/\1/p')
+  guard_pid=$(_host_listeners tnp "$port" 2>/dev/null | sed -n '1 s/.*pid=\([0-9]*\).*/\1/p')
   guard_x=$(sed -n 's|.*/\([^/]*\)\.service$|\1|p' "/proc/${guard_pid:-0}/cgroup" 2>/dev/null | head -n 1)
   [ -n "$guard_x" ] && [ "$guard_x" != "${1%.service}" ] || return 0
   # A server that was started by hand may be in the unit of sshd.
-  [ "$(systemctl show -p MainPID "$guard_x")" = "MainPID=$guard_pid" ] && ! _guard_is_loaded "$guard_x" 2>/dev/null || return 0
+  _host_unit_is "$guard_x" MainPID "$guard_pid" && ! _guard_is_loaded "$guard_x" 2>/dev/null || return 0
   echo "$guard_x runs the server, and has no boot guard. In the site file: vars = { unit = \"$guard_x\" }. Then: hawiz setup all" >&2
   return 1
 }
@@ -79,7 +79,7 @@ _guard_is_current() {
 
 # _guard_sees_server UNIT: fails if a server listens at $port while this unit is down.
 _guard_sees_server() {
-  [ -n "$1" ] && [ "$(systemctl show -p ActiveState "$1")" = ActiveState=inactive ] && [ -n "$(ss -Hltn "sport = :$port")" ] || return 0
+  [ -n "$1" ] && _host_unit_is "$1" ActiveState inactive && _host_listens t "$port" || return 0
   # Another unit has another remedy.
   _guard_has_running_unit "$1" 2>/dev/null || return 0
   echo "its server runs outside $1, where the boot guard may miss it. Stop it, then: systemctl start $1" >&2
@@ -88,7 +88,7 @@ _guard_sees_server() {
 
 # _guard_gets_answers [UNIT]: lets the guard of the active node ask the others. While this unit starts, they may be starting too.
 _guard_gets_answers() {
-  [ -z "${1-}" ] || [ "$(systemctl show -p ActiveState "$1")" != ActiveState=activating ] || _node_skip "$1 is starting"
+  [ -z "${1-}" ] || ! _host_unit_is "$1" ActiveState activating || _node_skip "$1 is starting"
   _guard_can_watch || _node_skip "$node has no boot guard that can be tested"
   sh "/etc/hawiz/guard/$(_guard_name)" reach
 }

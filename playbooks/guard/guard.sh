@@ -111,7 +111,7 @@ _guard_remove() {
 # _guard_note_address [REMARK]: tells how the node keeps the virtual IP without hawiz, if it has it.
 _guard_note_address() {
   [ -n "$vip" ] || return 0
-  ip -o addr show to "$vip" | awk -v node="$node" -v users="${1-}" '{ print "warning: " node " has " $4 " only until its next boot." \
+  _host_address "$vip" | awk -v node="$node" -v users="${1-}" '{ print "warning: " node " has " $4 " only until its next boot." \
     " Add it to the network configuration of " $2 " on " node " only" (users == "" ? "" : ". " users) }' >&2
 }
 

@@ -83,7 +83,7 @@ _my_can_change_role() {
 # _my_warn_of_start: warns if the server that runs would not start again, or if any connection would start it.
 _my_warn_of_start() {
   my_find || return
-  if _my_has_unit && [ "$(systemctl show -p LoadState "$my_unit")" = LoadState=masked ]; then
+  if _my_has_unit && _host_unit_is "$my_unit" LoadState masked; then
     echo "warning: MariaDB of $node would not start again: systemctl unmask $my_unit" >&2
   fi
   my_x=$(_my_has_no_socket_unit) || echo "warning: $my_x" >&2
@@ -141,7 +141,7 @@ _my_primary() {
   [ -e "$node_login" ] || { echo "$node has no password for the primary: hawiz setup --on $node" >&2; return 1; }
   [ -n "$vip" ] || { _my_only_primary; return; }
   my_at=$vip
-  if _my_has_vip; then my_at=$(printf '%s\n' "$peers_address" | cut -d ' ' -f 2); fi
+  if _host_has_address "$vip"; then my_at=$(printf '%s\n' "$peers_address" | cut -d ' ' -f 2); fi
   for my_one in $my_at; do
     my_x=$(there "$my_one" "select @@global.read_only" 2>&1 | tail -n 1)
     case $my_x in 0 | OFF) echo "$my_one"; return 0 ;; 1 | ON) my_x="$my_one is read_only" ;; esac

@@ -138,12 +138,9 @@ _my_can_keep() {
     echo "hawiz cannot write $my_settings on $node, where it stores the role" >&2
     return 1
   fi
-  [ "$(_my_free "${my_settings%/*}/")" != 0 ] || _node_has_reserve "${my_settings%/*}/" ||
+  [ "$(_host_free "${my_settings%/*}/")" != 0 ] || _node_has_reserve "${my_settings%/*}/" ||
     { echo "the disk of $my_settings on $node is full" >&2; return 1; }
 }
-
-# _my_free FOLDER: prints the free KiB there.
-_my_free() { df -Pk "$1" | awk 'NR == 2 { print $4 }'; }
 
 # _my_has_disk_room: fails if the disk of the data or of the binary log is full.
 _my_has_disk_room() { my_find_data && _node_has_room "$my_data" "$(_my_log)"; }

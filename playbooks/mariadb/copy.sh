@@ -43,7 +43,7 @@ _my_can_copy() {
   my_need=$(there "$my_source" "$(_my_size_query)") || return
   aside_data=$my_data my_at=$my_data
   while [ ! -e "$my_at" ]; do my_at=$(dirname "$my_at"); done
-  my_x=$(($(_my_free "$my_at") + $(_aside_size)))
+  my_x=$(($(_host_free "$my_at") + $(_aside_size)))
   [ "$my_x" -gt "$my_need" ] || { echo "the copy needs $((my_need / 1024)) MiB, and $my_data on $node has room for $((my_x / 1024))" >&2; return 1; }
   if _my_is_down; then _my_can_renew "$my_need" || return; fi
   if [ ! -d "$my_data/mysql" ]; then
@@ -116,7 +116,7 @@ _my_aside() { echo "${my_data%/}.before-clone"; }
 # _my_has_room KIB: is there room for the former data beside a copy of this size?
 _my_has_room() {
   my_x=$(_my_aside)
-  [ -w "${my_x%/*}/" ] && [ "$(_my_free "${my_x%/*}/")" -gt $(($1 + $(du -sk "$my_data/" | cut -f 1))) ]
+  [ -w "${my_x%/*}/" ] && [ "$(_host_free "${my_x%/*}/")" -gt $(($1 + $(du -sk "$my_data/" | cut -f 1))) ]
 }
 
 # _my_dump OPTION...: all databases as SQL. A dump that fails ends with a line that is no statement.

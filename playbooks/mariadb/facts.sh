@@ -101,7 +101,7 @@ _my_capacity_facts() {
       and variable_value not in ('0', 'OFF');
     select 'note', 'skipped errors', concat('$node may lack rows, because slave_skip_errors is ', @@slave_skip_errors)
       from dual where @@slave_skip_errors <> 'OFF'" || return
-  my_data=$(_my_raw "select @@datadir") && my_x=$(_my_free "$my_data") || return
+  my_data=$(_my_raw "select @@datadir") && my_x=$(_host_free "$my_data") || return
   [ "${my_x:-0}" -ge 32768 ] || printf 'required\tfree space\t%s KiB\t%s\n' "${my_x:-unknown}" "make room in $my_data on $node"
 }
 

@@ -85,7 +85,7 @@ loose_relay_log_recovery = 0' '' || return
 # _my_resume_replication: after such a start. The replication goes on when the relay log is applied, or when the source has all of it.
 _my_resume_replication() {
   while :; do
-    case $(systemctl show --value -p ActiveState "$node_unit") in active | activating) ;; *) return 1 ;; esac
+    _host_unit_is "$node_unit" ActiveState active activating || return
     _my_link 2>/dev/null || { sleep 1; continue; }
     [ "$my_links $link_io" = "1 No" ] || break
     if [ "$link_gtid" = No ]; then

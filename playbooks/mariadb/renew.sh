@@ -6,7 +6,7 @@ _my_find_files() { my_find_data && aside_data=$my_data && _aside_find_patterns m
 # _my_can_renew KIB: fails if new files would not let the server start. Otherwise it tells what becomes of the present ones.
 _my_can_renew() {
   _my_find_files || return
-  if _my_has_unit && [ "$(systemctl show -p LoadState "$my_unit")" = LoadState=masked ]; then
+  if _my_has_unit && _host_unit_is "$my_unit" LoadState masked; then
     echo "MariaDB cannot start, because its unit is masked. On $node: systemctl unmask $my_unit" >&2
     return 1
   fi

@@ -166,7 +166,7 @@ _my_follows_a_node() { _my_link && [ "$my_links" = 1 ] && _my_node_at "$link_hos
 
 # _my_is_writable_standby: for a server without read_only: is it a replica all the same?
 _my_is_writable_standby() {
-  _my_follows_a_node && ! _my_has_vip && { [ "$link_io $link_sql" = "Connecting Yes" ] || [ "$(_my_true_role 2>/dev/null)" = standby ]; }
+  _my_follows_a_node && ! _host_has_address "$vip" && { [ "$link_io $link_sql" = "Connecting Yes" ] || [ "$(_my_true_role 2>/dev/null)" = standby ]; }
 }
 
 # _my_is_promoted: does it take writes? The target of a failover may have done so as a replica, so it must also have left its source.

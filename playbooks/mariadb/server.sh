@@ -14,15 +14,6 @@ _my_text() { printf "'%s'\n" "$(printf '%s\n' "$1" | sed "s/[\\\\']/\\\\&/g")"; 
 # _my_status NAME: prints this status variable as an expression of SQL.
 _my_status() { echo "(select variable_value from information_schema.global_status where variable_name = '$1')"; }
 
-# _my_listens PORT: does a program listen on this TCP port? Every user may read these tables.
-_my_listens() {
-  cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
-    awk -v "port=$1" '$4 == "0A" && $2 ~ sprintf(":%04X$", port) { found = 1 } END { exit !found }'
-}
-
-# _my_has_vip: does this node hold the virtual IP?
-_my_has_vip() { [ -n "$vip" ] && [ -n "$(ip -o addr show to "$vip")" ]; }
-
 # _my_has_unit: does systemd start the server?
 _my_has_unit() { [ -n "$my_unit" ] && [ -d /run/systemd/system ]; }
 
@@ -41,9 +32,9 @@ _my_has_no_socket_unit() {
 # _my_process: does a server work in my_data? Unknown if there is one that may. Sets my_pid.
 _my_process() {
   my_doubt=
-  for my_at in /proc/[0-9]*; do
-    { read -r my_x <"$my_at/comm"; } 2>/dev/null || continue
-    case $my_x in mariadbd | mysqld) my_pid=${my_at#/proc/} ;; *) continue ;; esac
+  my_x=$(_host_processes 'mariadbd|mysqld') || return
+  for my_pid in $my_x; do
+    my_at=/proc/$my_pid
     if [ "$my_at/cwd" -ef "$my_data" ]; then return 0; fi
     # One that has ended has no network; one in another network belongs to a container.
     [ "$my_at/net/dev" -ef /proc/self/net/dev ] || continue
@@ -74,17 +65,17 @@ my_runs() {
   esac
   my_x=$(my_option port) || return 126
   for my_at in "$port" $my_x; do
-    if _my_listens "$my_at"; then echo "a server listens on port $my_at of $node, but not at the configured socket" >&2; return 126; fi
+    if _host_listens t "$my_at"; then echo "a server listens on port $my_at of $node, but not at the configured socket" >&2; return 126; fi
   done
   my_x=
-  if _my_has_unit; then my_x=$(systemctl show -p ActiveState "$my_unit") || return 126; fi
+  if _my_has_unit; then my_x=$(_host_unit "$my_unit" ActiveState) || return; fi
   case $my_x in
-    *=inactive | *=failed) return 1 ;;
-    ActiveState=*)
+    inactive | failed) return 1 ;;
+    ?*)
       # Between two attempts. A standby does no harm if the next one succeeds.
-      if [ "$my_x" = ActiveState=activating ] && _my_keeps_role standby 2>/dev/null; then return 1; fi
+      if [ "$my_x" = activating ] && _my_keeps_role standby 2>/dev/null; then return 1; fi
       if _my_is_held_by_guard; then return 1; fi
-      echo "MariaDB of $node does not answer, but its unit is ${my_x#*=}. If it cannot start: systemctl stop $my_unit" >&2
+      echo "MariaDB of $node does not answer, but its unit is $my_x. If it cannot start: systemctl stop $my_unit" >&2
       return 126 ;;
   esac
   [ -r /proc/1/comm ] || { echo "this user cannot see the processes of $node. Let hawiz become root there" >&2; return 126; }
@@ -162,7 +153,7 @@ my_stop() {
   my_forget_the_dead
   sql "shutdown wait for all slaves" || { sql "set global innodb_max_dirty_pages_pct = $my_pages"; return 1; }
   # The unit's own stop would not wait for the standbys.
-  while _my_process 2>/dev/null || _my_listens "$port"; do sleep 0.05; done
+  while _my_process 2>/dev/null || _host_listens t "$port"; do sleep 0.05; done
   if _my_has_unit; then systemctl stop "$my_unit" || return; fi
   until my_runs 2>/dev/null; [ $? = 1 ]; do sleep 0.05; done
 }

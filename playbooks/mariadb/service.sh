@@ -4,11 +4,11 @@
 _my_is_reached() {
   if [ ! -e "$node_login" ]; then
     [ "$node" = "$target" ] || { echo "$node has no login yet: hawiz setup --on $node" >&2; return 126; }
-    _my_listens "$port" || return
+    _host_listens t "$port" || return
     [ "$1" = "$vip" ] || return 0
-    _my_has_vip || { echo "$node does not have $vip" >&2; return 1; }
+    _host_has_address "$vip" || { echo "$node does not have $vip" >&2; return 1; }
     # Debian's package listens only on 127.0.0.1.
-    ! command -v ss >/dev/null || ss -ltnH "sport = :$port" | awk '$4 !~ /^(127[.]|\[::1\])/ { found = 1 } END { exit !found }' ||
+    ! command -v ss >/dev/null || _host_listeners tn "$port" | awk '$4 !~ /^(127[.]|\[::1\])/ { found = 1 } END { exit !found }' ||
       { echo "it listens only on the loopback address" >&2; return 1; }
     return 0
   fi

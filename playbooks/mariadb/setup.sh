@@ -111,7 +111,7 @@ _my_remove_settings() {
 # replicate from each other, only read_only tells them apart.
 _my_true_role() {
   my_state=$(my_role) && _my_link || return 126
-  if [ "$my_state" = standby ] || [ "$my_links" = 0 ] || _my_has_vip; then echo "$my_state"; return; fi
+  if [ "$my_state" = standby ] || [ "$my_links" = 0 ] || _host_has_address "$vip"; then echo "$my_state"; return; fi
   my_said=$(sql "show slave hosts") || return
   if printf '%s\n' "$my_said" | cut -f 1 | grep -qxF -e "$link_source"; then echo primary; return; fi
   if [ "$link_io $link_sql" = "Yes Yes" ]; then echo standby; return; fi
@@ -267,7 +267,7 @@ _my_is_unused() {
   [ -z "$my_x" ] || { echo "it has databases"; return 1; }
   my_x=$(sql "select count(*) from information_schema.processlist where command like 'Binlog Dump%'") || return
   [ "$my_x" = 0 ] || { echo "it has standbys"; return 1; }
-  ! _my_has_vip
+  ! _host_has_address "$vip"
 }
 
 # _my_warn_of_own_transactions: if a standby that was set up by hand has logged some. `rejoin` would refuse them only after the set-up.

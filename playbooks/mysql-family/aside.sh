@@ -14,7 +14,7 @@ _aside_has_room() {
   [ -e "$aside_data" ] || return 0
   if [ "$(stat -L -c %d "$aside_parent")" != "$(stat -L -c %d "$aside_data")" ]; then set -- "$(_aside_size)"; fi
   # A new server makes its redo log and its system tables first.
-  [ "$(df -Pk "$aside_parent" | awk 'NR == 2 { print $4 }')" -gt $(($1 + 262144)) ]
+  [ "$(_host_free "$aside_parent")" -gt $(($1 + 262144)) ]
 }
 
 # _aside_is_mounted: fails if the volume of the data is missing. The copy would fill the disk below it, and the next mount would hide it.
@@ -55,8 +55,9 @@ _aside_is_configuration() {
 
 # _aside_is_unused: fails if a server still works in the data directory.
 _aside_is_unused() {
-  grep -sxHE 'mariadbd|mysqld' /proc/[0-9]*/comm | while IFS=/ read -r _ _ aside_pid _; do
-    [ ! "/proc/$aside_pid/cwd" -ef "$aside_data" ] || { echo "process $aside_pid still uses $aside_data. On $node: kill $aside_pid" >&2; exit 1; }
+  aside_pids=$(_host_processes 'mariadbd|mysqld') || return
+  for aside_pid in $aside_pids; do
+    [ ! "/proc/$aside_pid/cwd" -ef "$aside_data" ] || { echo "process $aside_pid still uses $aside_data. On $node: kill $aside_pid" >&2; return 1; }
   done
 }
 

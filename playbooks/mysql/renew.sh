@@ -25,7 +25,7 @@ _ms_errors() { sed -n 's/.*\[ERROR\] \(\[[^]]*\] \)*//p' | head -n 2 | paste -s 
 _rp_can_replace_data() {
   _rp_is down >/dev/null || _node_skip "the server runs"
   _guard_is_possible || _ms_refuse "MySQL is down on $node, and has no unit. Start it" || return
-  [ "$(systemctl show -p LoadState "$rp_unit")" != LoadState=masked ] ||
+  ! _host_unit_is "$rp_unit" LoadState masked ||
     _ms_refuse "MySQL cannot start, because its unit is masked. On $node: systemctl unmask $rp_unit" || return
   _ms_find_server || return
   ms_said=$(_ms_option datadir)

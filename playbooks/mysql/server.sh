@@ -64,7 +64,7 @@ _rp_read_role() {
   fi
   if _rp_is_surely_down; then echo down; return; fi
   case $ms_said in
-    *'ERROR 2002'*) if ! _guard_is_possible && _rp_has_no_listener && [ -z "$(_node_programs 'mysqld|mysqld_safe')" ]; then echo down; return; fi ;;
+    *'ERROR 2002'*) if ! _guard_is_possible && _rp_has_no_listener && ! _node_has_program 'mysqld|mysqld_safe'; then echo down; return; fi ;;
     *'ERROR 1045'* | *'ERROR 1698'*) ms_said="$ms_said. Put the login of an administrator into ~/.my.cnf, or into vars = { defaults = \"PATH\" }" ;;
   esac
   printf '%s\n' "$ms_said" >&2

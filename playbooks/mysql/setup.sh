@@ -109,7 +109,7 @@ _ms_is_unused() {
   _rp_is primary >/dev/null || { echo "it is $rp_role"; return 1; }
   ms_said=$(_ms_sql "select exists(select 1 from information_schema.schemata where schema_name not in $(_ms_system_schemas))
     or exists(select 1 from information_schema.processlist where command like 'Binlog Dump%')") || exit 126
-  [ "$ms_said" = 0 ] && { [ -z "$vip" ] || [ -z "$(ip -o addr show to "$vip")" ]; } && return
+  [ "$ms_said" = 0 ] && ! _host_has_address "$vip" && return
   echo "it is in use"
   return 1
 }

@@ -74,7 +74,7 @@ _node_ports_of_target() {
   for fw_port in ${to_address:+$(_node_ports)}; do
     case $fw_port in *:ssh | *:udp) continue ;; *) fw_port=${fw_port%:*} ;; esac
     if _node_is_filtered "${to_address-}" "$fw_port"; then
-      ss -Hltnp "sport = :$fw_port" 2>/dev/null | grep -qE '"(docker-proxy|dockerd|conmon)"' || printf ',%s:blocked' "$fw_port"
+      _host_listeners tnp "$fw_port" 2>/dev/null | grep -qE '"(docker-proxy|dockerd|conmon)"' || printf ',%s:blocked' "$fw_port"
     elif [ $? = 1 ]; then
       printf ',%s:open' "$fw_port"
     fi

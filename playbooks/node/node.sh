@@ -87,9 +87,9 @@ _node_certificate_expiry() {
   printf 'warning\tcertificate of %s\t%s\t%s\n' "$node" "$cert_verb on $(date -u -d "@$3" +%F)" "renew $1, which $cert_verb on $(date -u -d "@$3" +%F)"
 }
 
-# _node_programs PATTERN: prints the names of the processes that match it. Those of a container with its own network are left out.
-_node_programs() {
-  grep -sxHE "$1" /proc/[0-9]*/comm | while IFS=: read -r program_file program_name; do
-    if [ "${program_file%/comm}/net/dev" -ef /proc/self/net/dev ]; then echo "$program_name"; fi
-  done
+# _node_has_program PATTERN: whether a process has such a name. Those of a container with its own network are left out.
+_node_has_program() {
+  program_pids=$(_host_processes "$1") || exit
+  for program_pid in $program_pids; do [ ! "/proc/$program_pid/net/dev" -ef /proc/self/net/dev ] || return 0; done
+  return 1
 }

@@ -53,10 +53,10 @@ END
 # _node_port_holders PORTS ADDRESSES: prints `PID port TEXT`. Another instance may have the same port at another address.
 _node_port_holders() {
   for surv_port in $1; do
-    case $surv_port in *:*) surv_names=${surv_port#*:} surv_options=-tu ;; *) surv_names='.*' surv_options=-t ;; esac
+    case $surv_port in *:*) surv_names=${surv_port#*:} surv_options=tu ;; *) surv_names='.*' surv_options=t ;; esac
     surv_port=${surv_port%%:*}
-    _node_has_listener "$surv_options" "$surv_port" || continue
-    surv_rows=$(ss -Hlnp "$surv_options" "sport = :$surv_port") || return
+    _host_listens "$surv_options" "$surv_port" || continue
+    surv_rows=$(_host_listeners "${surv_options}np" "$surv_port") || return
     # shellcheck disable=SC2086
     printf '%s\n' "$surv_rows" | awk -v "port=$surv_port" -v "names=$surv_names" -v "own= * 0.0.0.0 :: $(_node_addresses_of $2) " '{
       at = $($1 ~ /^(tcp|udp)$/ ? 5 : 4); sub(/(%.*)?:[0-9]+$/, "", at); gsub(/[][]|::ffff:/, "", at)
@@ -65,13 +65,6 @@ _node_port_holders() {
         if (name ~ "^(" names ")$") print pid + 0, "port", "listens on port " port
       } }' | sort -nu
   done
-}
-
-# _node_has_listener -t|-tu PORT: without the search for its process. The kernel needs 10 ms for each table of TCP in /proc, which counts
-# during an outage.
-_node_has_listener() {
-  if surv_rows=$(ss -Hln "$1" "sport = :$2" 2>/dev/null); then [ -n "$surv_rows" ]; return; fi
-  grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$2") 0+:0000 " /proc/net/tcp /proc/net/tcp6 /proc/net/udp /proc/net/udp6
 }
 
 # _node_addresses_of HOST...: prints their IP addresses in one line.

@@ -28,7 +28,7 @@ _osmh_listeners_of() {
     print $3, "the section " $2 " of HAProxy" }'
   # The kernel does not tell which section has a socket.
   ! sed -n '/^# hawiz: OS Management Hub, begin$/,/^# hawiz: OS Management Hub, end$/p' "$lb_config" | grep -q "^  bind .*:$1\$" || return 0
-  open=$(ss -Hltnp "sport = :$1") || return 126
+  open=$(_host_listeners tnp "$1") || return
   # A reload closes what the files no longer have. They do not tell a port that is in a variable.
   case $2 in *' ? 1 65535'*) reloaded= ;; *) reloaded=$(_haproxy_processes "$lb_config" | tr '\n' ' ') ;; esac
   printf '%s\n' "$open" | awk -v reloaded=" $reloaded" 'NF { split($6, user, /[",=]+/)

@@ -3,8 +3,7 @@
 # listens_here: does this station listen on the three ports of the table?
 listens_here() {
   for port in "$proxy_port" "$http_port" "$https_port"; do
-    found=$(ss -Hltn "sport = :$port") || return 126
-    if [ -z "$found" ]; then echo "nothing listens on port $port"; return 1; fi
+    _host_listens t "$port" || { echo "nothing listens on port $port"; return 1; }
   done
 }
 
@@ -62,7 +61,7 @@ _osmh_same_storage() {
 # _osmh_free_space: prints the free space of the mirror.
 _osmh_free_space() {
   if [ ! -e "$mirror_path" ]; then _node_skip "$mirror_path does not exist yet"; fi
-  df -P "$mirror_path" | awk "NR == 2 { print \$4 \" KiB free\" }"
+  free=$(_host_free "$mirror_path") && echo "$free KiB free"
 }
 
 # _osmh_left_to_do: names the stations that are not set up yet, and the load balancer if it does not serve.

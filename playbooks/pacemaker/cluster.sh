@@ -7,9 +7,9 @@ cluster_xml() {
     printf '%s\n' "$cluster_said"
     return 0
   fi
-  cluster_unit=$(systemctl show -p ActiveState pacemaker) || return 126
+  cluster_unit=$(_host_unit pacemaker ActiveState) || return
   case $cluster_unit in
-    ActiveState=inactive | ActiveState=failed) echo "the cluster does not run on this node" >&2; return 1 ;;
+    inactive | failed) echo "the cluster does not run on this node" >&2; return 1 ;;
   esac
   crm_mon --one-shot >&2 || :
   return 126

@@ -227,7 +227,7 @@ _pm_check_addresses() {
   [ -n "$addresses" ] || _node_skip "$group has no IP address"
   for one_address in $addresses; do
     # With `lvs_support`, the other nodes keep the address on their loopback interface.
-    links=$(ip -o addr show to "$one_address") || return 126
+    links=$(_host_address "$one_address") || return
     links=$(printf '%s\n' "$links" | awk 'NF { print $2 == "lo" ? "loopback" : "link" }')
     by=$(who_holds 2>/dev/null) || _node_skip "no node runs all of $group"
     if [ "$by" = "$node" ]; then

@@ -35,9 +35,9 @@ _pm_activity() {
     return
   fi
   # A Pacemaker that has crashed, or that did not manage its resources, has left them running.
-  [ "$(systemctl show -p ActiveState pacemaker)" = ActiveState=inactive ] || { echo unknown; return; }
+  [ "$(_host_unit pacemaker ActiveState)" = inactive ] || { echo unknown; return; }
   for address in $(_pm_offline _pm_addresses 2>/dev/null | awk '{ print $NF }'); do
-    [ -z "$(ip -o addr show to "$address")" ] || { echo runs; return; }
+    ! _host_has_address "$address" || { echo runs; return; }
   done
   echo idle
 }

@@ -27,9 +27,9 @@ _part_runs() {
   shift 2
   for unit; do
     [ -d /run/systemd/system ] || break
-    state=$(systemctl show -p ActiveState "$unit") || exit 126
-    case $state in *=inactive | *=failed) continue ;; esac
-    printf '%s\n' "its check fails, but the unit $unit is ${state#*=}" >&2
+    state=$(_host_unit "$unit" ActiveState) || exit
+    case $state in inactive | failed) continue ;; esac
+    printf '%s\n' "its check fails, but the unit $unit is $state" >&2
     return 0
   done
   pid=$(grep -lsF "HAWIZ_PART=$name/$part/$node/" /proc/[0-9]*/environ) || found=$?

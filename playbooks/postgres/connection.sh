@@ -216,7 +216,7 @@ _pg_connection_remedy() {
 # _pg_need_primary: like _pg_primary, and says what each node has answered instead.
 _pg_need_primary() {
   _pg_primary && return
-  if [ "$route" = vip ] && [ -n "$(ip -o addr show to "$vip" 2>/dev/null)" ] && ! pg_runs; then
+  if [ "$route" = vip ] && _host_has_address "$vip" && ! pg_runs; then
     echo "$node cannot reach a primary, because it holds $vip while its own server is down. First run: hawiz deactivate --on $node" >&2
     return 1
   fi

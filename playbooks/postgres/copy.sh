@@ -18,12 +18,6 @@ _pg_entries() {
   find "$1/" -mindepth 1 -maxdepth 1 ! -name hawiz-new ! -name lost+found -printf '%f\n'
 }
 
-# _pg_free PATH: prints the KiB that are free there.
-_pg_free() {
-  while [ ! -e "$1" ]; do set -- "${1%/*}"; set -- "${1:-/}"; done
-  df -Pk "$1" | awk 'NR == 2 { print $4 }'
-}
-
 # _pg_aside NAME: prints the path of a folder outside the data directory, beside
 # it if that is possible.
 _pg_aside() {
@@ -99,10 +93,10 @@ _pg_limits() {
 _pg_can_start() {
   _pg_setting port >/dev/null || return 1
   [ -n "$pg_unit" ] && [ -d /run/systemd/system ] || return 0
-  pg_x=$(systemctl show -p LoadState "$pg_unit") || return 126
+  pg_x=$(_host_unit "$pg_unit" LoadState) || return
   case $pg_x in
-  LoadState=masked | LoadState=not-found)
-    echo "the unit $pg_unit is ${pg_x#*=}. Unmask it, or name another as unit in the site file" >&2
+  masked | not-found)
+    echo "the unit $pg_unit is $pg_x. Unmask it, or name another as unit in the site file" >&2
     return 1 ;;
   esac
 }
@@ -222,7 +216,7 @@ _pg_keep_logs() {
   done
   [ $# -gt 0 ] || return 0
   pg_old=$(_pg_aside "old-log-$(date +%Y%m%d-%H%M%S)")
-  if [ "$(_pg_free "$pg_old")" -lt $((2 * $(du -skc "$@" | awk 'END { print $1 }'))) ]; then
+  if [ "$(_host_free "$pg_old")" -lt $((2 * $(du -skc "$@" | awk 'END { print $1 }'))) ]; then
     echo "note: $node has too little disk space to keep the server's former log" >&2; return 0
   fi
   (umask 077 && mkdir -p "$pg_old") && cp -a "$@" "$pg_old" && sync -f "$pg_old" || return
@@ -264,7 +258,7 @@ _pg_keep_lost_wal() {
   done
   [ $# -gt 0 ] || return 0
   pg_old=$(_pg_aside "lost-wal-$(date +%Y%m%d-%H%M%S)")
-  if [ "$(_pg_free "$pg_old")" -lt $((2 * $# * pg_size / 1024)) ]; then
+  if [ "$(_host_free "$pg_old")" -lt $((2 * $# * pg_size / 1024)) ]; then
     echo "note: $node has too little disk space to keep the discarded WAL" >&2; return 0
   fi
   mkdir -m 700 "$pg_old" && cp -p "$@" "$pg_old" && _disk_flush "$pg_old"/* "$pg_old" || return
@@ -333,7 +327,7 @@ _pg_fate_of_old_data() {
 # _pg_has_room_aside FOLDER: whether the cluster's files can be moved into this new folder.
 _pg_has_room_aside() {
   [ "$(stat -Lc %d "$pg_data" "$pg_data"/pg_wal "$pg_data"/pg_tblspc/* "${1%/*}/" 2>/dev/null | sort -u | wc -l)" = 1 ] ||
-    [ "$(du -skL --exclude hawiz-new "$pg_data" | cut -f 1)" -lt $(($(_pg_free "$1") / 2)) ]
+    [ "$(du -skL --exclude hawiz-new "$pg_data" | cut -f 1)" -lt $(($(_host_free "$1") / 2)) ]
 }
 
 # _pg_can_hold_data: fails if the storage of this node has failed, and says what comes first.

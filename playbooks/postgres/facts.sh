@@ -33,7 +33,7 @@ END
   [ -z "$pg_archive" ] || _pg_archive_facts "$pg_archive" || return 126
   _pg_fact other "version of the C library" "$(getconf GNU_LIBC_VERSION 2>/dev/null)" \
     "text may be sorted in another order; then indexes must be rebuilt"
-  if [ "$(_pg_free "$pg_data/pg_wal/")" -lt "$pg_wal_size" ]; then pg_x=below; else pg_x=above; fi
+  if [ "$(_host_free "$pg_data/pg_wal/")" -lt "$pg_wal_size" ]; then pg_x=below; else pg_x=above; fi
   _pg_fact other "free space for WAL" "$pg_x max_wal_size"
 }
 

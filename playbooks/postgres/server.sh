@@ -212,24 +212,13 @@ _pg_sees() {
 }
 
 # _pg_listens: does anything listen on the port, by TCP or by a socket file?
-_pg_listens() {
-  set -- /proc/net/tcp /proc/net/tcp6
-  # The kernel needs 10 ms to print these two, which counts during an outage.
-  if pg_x=$(ss -Hltn "sport = :$port" 2>/dev/null); then
-    [ -z "$pg_x" ] || return 0
-    set --
-  fi
-  if grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$port") 0+:0000 0A |/[.]s[.]PGSQL[.]$port\$" \
-    "$@" /proc/net/unix; then return 0; fi
-  [ -r /proc/net/tcp ] || return 126
-  return 1
-}
+_pg_listens() { _host_listens t "$port" || grep -qs "/[.]s[.]PGSQL[.]$port\$" /proc/net/unix; }
 
 # _pg_processes: prints the ids of the server's processes.
 _pg_processes() {
-  for pg_at in /proc/[0-9]*; do
-    read -r pg_x 2>/dev/null <"$pg_at/comm" || continue
-    case $pg_x in postgres | postmaster) ;; *) continue ;; esac
+  pg_x=$(_host_processes 'postgres|postmaster') || return
+  for pg_at in $pg_x; do
+    pg_at=/proc/$pg_at
     # A file system that has failed may not tell the identity of a folder, but the kernel still knows its path.
     if [ "$pg_at/cwd" -ef "$pg_data" ] ||
       { [ ! -e "$pg_at/cwd" ] && [ "$(readlink "$pg_at/cwd")" = "$(readlink -m "$pg_data")" ]; }; then echo "${pg_at#/proc/}"; fi
@@ -259,10 +248,10 @@ _pg_look() {
     echo "port $port is in use, but no server is seen on $pg_data." \
       "If its data are elsewhere, set data_dir in the site file. If they were removed, end the server" >&2
     return 126
-  elif [ $? != 1 ]; then return 126; fi
+  fi
   pg_seen=down
   if [ -n "$pg_unit" ] && [ -d /run/systemd/system ]; then
-    pg_x=$(systemctl is-active "$pg_unit") || :
+    pg_x=$(_host_unit "$pg_unit" ActiveState) || return
     case $pg_x in
     activating | active | reloading)
       pg_seen=unsettled pg_why="the unit $pg_unit is $pg_x, but no server runs on $pg_data" ;;

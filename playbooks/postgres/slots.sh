@@ -11,7 +11,7 @@ _pg_plan_slot_limit() {
   present=$(sql "select setting from pg_settings where name = 'max_slot_wal_keep_size'") || return
   [ "$present" = -1 ] || { echo none none; return; }
   # Half of the free space, to one digit, so that the run sets what its plan has shown.
-  size=$(_pg_free "$pg_data/pg_wal/" | awk '{
+  size=$(_host_free "$pg_data/pg_wal/" | awk '{
     size = int($1 / 2048); unit = "MB"
     if (size >= 1024) { size = int(size / 1024); unit = "GB" } else if (size < 40) size = 40
     printf "%d%s\n", substr(size, 1, 1) * 10 ^ (length(size) - 1), unit }')
@@ -42,7 +42,7 @@ _pg_slots_are_safe() {
         || ' more. Let its client catch up, or raise max_slot_wal_keep_size'
       when active then null
       when rest is null and kept is not null then 'is inactive, and retains ' || pg_size_pretty(kept) || ' without a limit. To set one: hawiz setup all'
-      when rest > $(_pg_free "$pg_data/pg_wal/") * 1024.0 then 'is inactive, and may fill the disk. Lower max_slot_wal_keep_size'
+      when rest > $(_host_free "$pg_data/pg_wal/") * 1024.0 then 'is inactive, and may fill the disk. Lower max_slot_wal_keep_size'
       else 'is inactive, and retains ' || pg_size_pretty(coalesce(kept, 0))
         || case when is_own then '' else '. If it is not needed: select pg_drop_replication_slot(' || quote_literal(slot_name) || ')' end end) f(fault)
     where fault is not null") || return 126

@@ -24,7 +24,7 @@ _rp_knows_all_units() {
   # shellcheck disable=SC2086
   rp_known=$(systemctl show --value -p Id -- "$rp_unit" $more_units) || return 126
   for rp_port in $(_rp_ports); do
-    rp_pid=$(ss -Hltnp "sport = :$rp_port and not src 127.0.0.52/30" | sed -n '/docker-proxy/d; s/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
+    rp_pid=$(_host_listeners tnp "$rp_port" 'not src 127.0.0.52/30' | sed -n '/docker-proxy/d; s/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
     rp_other=$(sed -n 's|.*/\([^/]*[.]service\)$|\1|p' "/proc/${rp_pid:-0}/cgroup" 2>/dev/null | head -n 1)
     if [ -z "$rp_other" ] || printf '%s\n' "$rp_known" | grep -qxF "$rp_other"; then continue; fi
     echo "$rp_other listens at port $rp_port on $node, and is not in the site file. Name it in \`unit\` or \`more_units\`" >&2
@@ -35,7 +35,7 @@ _rp_knows_all_units() {
 # _rp_has_no_listener: whether it is certain that nothing listens at the ports. The stub of systemd-resolved does not count.
 _rp_has_no_listener() {
   for rp_port in $port $more_ports; do
-    rp_sockets=$(ss -Hltn "sport = :$rp_port and not src 127.0.0.52/30" 2>/dev/null) && [ -z "$rp_sockets" ] || return 1
+    rp_sockets=$(_host_listeners tn "$rp_port" 'not src 127.0.0.52/30' 2>/dev/null) && [ -z "$rp_sockets" ] || return 1
   done
 }
 

@@ -71,11 +71,7 @@ _aws_member_resolves() {
 
 # _aws_needs_no_update: whether all packages are current, or a cluster runs here.
 _aws_needs_no_update() {
-  unit=$(systemctl show -p ActiveState pacemaker)
-  case $unit in
-    ActiveState=inactive | ActiveState=failed) ;;
-    *) echo "the update is skipped because the cluster is running on this node"; exit 0 ;;
-  esac
+  _host_unit_is pacemaker ActiveState inactive failed || { echo "the update is skipped because the cluster is running on this node"; exit 0; }
   code=0
   yum -q check-update >/dev/null || code=$?
   case $code in 0) ;; 100) exit 1 ;; *) exit 126 ;; esac

@@ -110,7 +110,7 @@ _sv_create_containers() {
   for sv_address in $(_compose_docker container inspect --format '{{range .HostConfig.PortBindings}}{{range .}}{{.HostIp}} {{end}}{{end}}' \
     $(_compose_containers "$compose" | cut -d ' ' -f 1)); do
     case $sv_address in 0.0.0.0 | :: | 127.* | "$vip") continue ;; esac
-    [ -n "$(ip -o addr show to "$sv_address")" ] ||
+    _host_has_address "$sv_address" ||
       { echo "a container publishes a port at $sv_address, which $node lacks. Set that address in a file of \`copy_exclude\`" >&2; return 1; }
   done
 }

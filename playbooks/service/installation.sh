@@ -102,7 +102,7 @@ _sv_installation() {
     printf 'needed:%s\n' $(_sv_needed_places | grep -vxF "$sv_all")
     printf 'user:%s\n' $(_sv_users_of $units $(_sv_behind_sockets)); } |
     grep -x '[-+@/._:A-Za-z0-9]*[^:,]' | tr '\n' ,
-  [ -z "$port" ] || ! ss -ltnpH "sport = :$port" 2>/dev/null | grep -qF '("nginx",' || printf listener:nginx,
+  [ -z "$port" ] || ! _host_listeners tnp "$port" 2>/dev/null | grep -qF '("nginx",' || printf listener:nginx,
   echo -
 }
 

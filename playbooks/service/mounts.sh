@@ -53,7 +53,7 @@ _sv_mount_fact() {
   case $1 in
     file) if [ -d "$3" ]; then _sv_folder_fact "$3"; else _sv_file_fact warning "$3" "to copy it: hawiz setup all"; fi ;;
     written) _sv_file_fact required "$3" "a container can write to it, and no copy has it. Move it into a folder that is copied" ;;
-    shared) [ "$3" = - ] || _sv_fact required "storage for $3" "$(findmnt -n -o SOURCE -T "$3" | tail -n 1)" "mount the same share on both nodes" ;;
+    shared) [ "$3" = - ] || _sv_fact required "storage for $3" "$(_host_mount "$3" SOURCE)" "mount the same share on both nodes" ;;
     folder)
       [ "$node" != "$from" ] || [ "$manager" = compose ] ||
         _sv_fact "$(_sv_class_of_mount "$2" "$3")" "volume $2" "is not copied" "add $3 to \`folders\`, or use \`compose\`" ;;

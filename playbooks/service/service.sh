@@ -67,14 +67,14 @@ _sv_warn_of_sockets() {
 
 # Whether the server takes the connections that the kernel has accepted for it. One that hangs leaves them in the queue of its port.
 _sv_takes_connections() {
-  sv_rows=$(ss -ltnpH "sport = :$port" 2>/dev/null) || _node_skip "\`ss\` cannot list the sockets"
+  sv_rows=$(_host_listeners tnp "$port" 2>/dev/null) || _node_skip "\`ss\` cannot list the sockets"
   # The oldest process is the one that starts others.
   _node_is_awake "$(printf '%s\n' "$sv_rows" | _sv_pids_of_rows | sed -n 1p)" || return 1
   sv_before=0 sv_tries=0
   while sv_waiting=$(printf '%s\n' "$sv_rows" | awk '{ n += $2 } END { print n + 0 }') && [ "$sv_waiting" != 0 ] && [ "$sv_waiting" -ge "$sv_before" ]; do
     if [ "$sv_tries" = 25 ]; then echo "$sv_waiting connections wait at port $port, and the server has taken none in 5 s" >&2; return 1; fi
     sleep 0.2
-    sv_before=$sv_waiting sv_tries=$((sv_tries + 1)) sv_rows=$(ss -ltnH "sport = :$port")
+    sv_before=$sv_waiting sv_tries=$((sv_tries + 1)) sv_rows=$(_host_listeners tn "$port")
   done
 }
 

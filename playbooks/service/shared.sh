@@ -19,7 +19,7 @@ _sv_has_folders() {
       exit 1
     fi
     sv_real=$(readlink -f "$sv_folder")
-    sv_at=$(findmnt -n -o TARGET -T "$sv_real" | tail -n 1)
+    sv_at=$(_host_mount "$sv_real" TARGET)
     sv_wanted=$(readlink -f "${mount:-$sv_at}")
     if [ "$sv_at" = / ] || [ "${sv_at#"$sv_wanted"}" = "$sv_at" ]; then
       echo "$sv_folder on $node is on $sv_at, not on ${mount:-shared storage}" >&2

@@ -154,7 +154,7 @@ _kv_later_faults() {
     if [ "$(id -un)" = "$kv_x" ]; then test -w "$kv_folder"; elif [ "$(id -u)" = 0 ]; then runuser -u "$kv_x" -- test -w "$kv_folder"; fi ||
       echo "it cannot save its data, because $kv_x may not write in $kv_folder"
   fi
-  if [ -n "$kv_unit" ] && [ -d /run/systemd/system ] && [ "$(systemctl show -p LoadState "$kv_unit")" = LoadState=masked ]; then
+  if [ -n "$kv_unit" ] && [ -d /run/systemd/system ] && _host_unit_is "$kv_unit" LoadState masked; then
     echo "it would not start again: systemctl unmask $kv_unit"
   fi
 }

@@ -237,7 +237,7 @@ _kv_can_save() {
       echo "$kv_file on $node cannot be replaced, so a restart would bring back the old role. Make the file and its folder writable" >&2
       return 1
     fi
-    if [ "$(_kv_free "$kv_file")" -lt 512 ]; then echo "the disk of $kv_file is full, so the file is not writable" >&2; return 1; fi
+    if [ "$(_host_free "$kv_file")" -lt 512 ]; then echo "the disk of $kv_file is full, so the file is not writable" >&2; return 1; fi
   done
   case $(_kv_unit_options) in
     *" --replicaof "* | *" --slaveof "* | *" --bind "*)
@@ -246,7 +246,3 @@ _kv_can_save() {
   esac
 }
 
-# _kv_free PATH: prints the KiB that are free there.
-_kv_free() {
-  df -Pk "$1" | awk 'NR == 2 { free = $4 } END { printf "%.0f\n", free }'
-}

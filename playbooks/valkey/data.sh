@@ -136,7 +136,7 @@ _kv_may_activate() {
   kv_role >/dev/null || return 126
   if [ "$kv_now" = primary ]; then
     # The address makes the running standbys copy this node.
-    if _kv_has_vip; then return 0; fi
+    if _host_has_address "$vip"; then return 0; fi
     set -- "$(_kv_running "$1")"
   elif [ -n "${from-}" ]; then
     # The failover has said what a stopped server may take with it.
@@ -224,7 +224,7 @@ _kv_may_lose() {
 # _kv_has_room_to_keep FOLDER: whether a snapshot of the running server fits there twice.
 _kv_has_room_to_keep() {
   kv_x=$(kv_value used_memory "$(kv_info)")
-  [ -n "$1" ] && [ "$(_kv_free "$1")" -ge $((${kv_x:-0} / 512)) ]
+  [ -n "$1" ] && [ "$(_host_free "$1")" -ge $((${kv_x:-0} / 512)) ]
 }
 
 # _kv_can_keep_own_writes: fails if this is a second primary, whose data the other one would replace, and they cannot be saved.
@@ -257,7 +257,7 @@ _kv_keep_data() {
     done
     if [ $# = 0 ]; then return 0; fi
     kv_x=$(du -ck "$@" | awk '{ size = $1 } END { print size }')
-    if [ "$(_kv_free "$kv_folder")" -gt "$kv_x" ] && kv_kept=$(_kv_new_kept_folder) && cp -al "$@" "$kv_kept/"; then
+    if [ "$(_host_free "$kv_folder")" -gt "$kv_x" ] && kv_kept=$(_kv_new_kept_folder) && cp -al "$@" "$kv_kept/"; then
       echo "note: the old data of $node is kept in $kv_kept. Delete it when you no longer need it" >&2
       return 0
     fi

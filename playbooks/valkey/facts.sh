@@ -195,7 +195,7 @@ _kv_facts() {
   fi
   kv_folder=$(kv_value dir "$kv_mine")
   kv_x=$(du -k "$kv_folder/$(kv_value dbfilename "$kv_mine")" 2>/dev/null | cut -f 1)
-  if [ -n "$(kv_value save "$kv_mine")" ] && [ -x "$kv_folder" ] && [ "$(_kv_free "$kv_folder")" -le "${kv_x:-0}" ]; then
+  if [ -n "$(kv_value save "$kv_mine")" ] && [ -x "$kv_folder" ] && [ "$(_host_free "$kv_folder")" -le "${kv_x:-0}" ]; then
     printf 'required\tfree space\t%s\t%s\n' "too little for a snapshot" "make room in $kv_folder on $node"
   fi
 }

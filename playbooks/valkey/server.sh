@@ -96,16 +96,8 @@ _kv_settings() {
     END { if (!whole) { print "CONFIG GET is disabled, or the server does not answer" | "cat >&2"; exit 126 } }'
 }
 
-# kv_runs [PORT]: whether anything listens on the port. The kernel tells every user, without asking the server.
-# shellcheck disable=SC2120
-kv_runs() {
-  if [ ! -r /proc/net/tcp ]; then echo "/proc/net/tcp cannot be read" >&2; return 126; fi
-  cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
-    awk -v "p=:$(printf %04X "${1:-$port}")" '$4 == "0A" && substr($2, length($2) - 4) == p { n++ } END { exit !n }'
-}
-
-# _kv_has_vip: whether this node holds the virtual IP.
-_kv_has_vip() { [ -n "$vip" ] && [ -n "$(ip -o addr show to "$vip")" ]; }
+# kv_runs: whether anything listens on the port. The kernel tells every user, without asking the server.
+kv_runs() { _host_listens t "$port"; }
 
 # _kv_addresses HOST: prints it, and the addresses that it stands for.
 _kv_addresses() { echo "$1"; timeout 3 getent ahosts "$1" | cut -d ' ' -f 1; }
@@ -133,19 +125,20 @@ _kv_sign_of_life() {
     echo "$kv_unread cannot be read"; return
   fi
   for kv_at in "$port" "$kv_plain_port" "$kv_tls_port"; do
-    if kv_runs "$kv_at"; then echo "port $kv_at is open"; return; elif [ $? != 1 ]; then echo "its ports are unknown"; return; fi
+    [ "$kv_at" != 0 ] || continue
+    if (_host_listens t "$kv_at"); then echo "port $kv_at is open"; return; elif [ $? != 1 ]; then echo "its ports are unknown"; return; fi
   done
   if [ -r "$kv_pidfile" ] && kv_x=$(cat "$kv_pidfile") && _kv_may_be_server "$kv_x"; then echo "its process $kv_x exists"; return; fi
   if [ -n "$kv_unit" ] && [ -d /run/systemd/system ]; then
-    kv_x=$(systemctl show -p MainPID "$kv_unit") || kv_x="no answer"
-    if [ "$kv_x" != MainPID=0 ]; then echo "its unit $kv_unit has $kv_x"; fi
+    kv_x=$(_host_unit "$kv_unit" MainPID) || kv_x=unknown
+    if [ "$kv_x" != 0 ]; then echo "its unit $kv_unit has MainPID=$kv_x"; fi
     return
   fi
   if [ -r "$kv_pidfile" ] || { [ ! -e "$kv_pidfile" ] && [ -x "${kv_pidfile%/*}" ]; }; then return; fi
   # Neither a unit nor a file names the process. A server works in its data folder.
   if [ ! -e /proc/1/stat ]; then echo "the processes of other users are hidden"; return; fi
   kv_folder=$(kv_set dir .)
-  grep -lsE '^(redis|valkey).*server' /proc/[0-9]*/comm | cut -d / -f 3 | while read -r kv_x; do
+  _host_processes '(redis|valkey).*server.*' | while read -r kv_x; do
     if ! _kv_may_be_server "$kv_x" || grep -qsF '[sentinel]' "/proc/$kv_x/cmdline"; then continue; fi
     case $kv_folder in /*) if [ -e "/proc/$kv_x/cwd" ] && ! [ "/proc/$kv_x/cwd" -ef "$kv_folder" ]; then continue; fi ;; esac
     echo "the process $kv_x may be this server"

@@ -50,7 +50,7 @@ _xcat_links_hide_nothing() {
 # _xcat_warn_of_attributes: names a file whose capabilities or ACL the shared storage cannot keep, such as ping in a diskless image.
 _xcat_warn_of_attributes() {
   local dir file
-  case $(findmnt -n -o FSTYPE -T "$shared" | tail -n 1) in nfs* | cifs | smb*) ;; *) return 0 ;; esac
+  case $(_host_mount "$shared" FSTYPE) in nfs* | cifs | smb*) ;; *) return 0 ;; esac
   for dir in $dirs; do
     if xcat_linked "$dir" || has_files "$shared$dir" || [ ! -d "$dir" ]; then continue; fi
     file=$({ PATH=$PATH:/usr/sbin getcap -r "$dir/"; find "$dir/" -xdev -exec ls -ld {} + | sed -n 's,^..........+[^/]*,,p'; } 2>/dev/null | head -n 1)

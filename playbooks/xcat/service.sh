@@ -1,13 +1,12 @@
 # What clients and compute nodes get at the virtual IP: xcatd, DNS, DHCP, TFTP and HTTP.
 
 # xcat_serves: has this node the address, and does xcatd run?
-xcat_serves() { held=$(ip -o addr show to "$vip") && [ -n "$held" ] && runs xcatd; }
+xcat_serves() { _host_has_address "$vip" && runs xcatd; }
 
 # _xcat_is_taking_over: false if this node is already the active one, also with a stopped xcatd. Its data is then the current data.
 _xcat_is_taking_over() {
   if _xcat_other_owner; then return 0; fi
-  held=$(ip -o addr show to "$vip") || return 126
-  [ -n "$held" ] && { runs xcatd || [ "$address:$owner" = "add:$node" ]; } || return 0
+  _host_has_address "$vip" && { runs xcatd || [ "$address:$owner" = "add:$node" ]; } || return 0
   echo "$node is already active"
   return 1
 }
@@ -89,7 +88,7 @@ xcat_asks() {
       [ -n "$zone" ] && xcat_has_zone "$zone" && return 0
       echo "DNS at $vip does not know ${zone:-a zone of xCAT}" ;;
     dhcp)
-      grep -qs ':0043 ' /proc/net/udp || { echo "no DHCP server listens on $node"; return 1; }
+      _host_listens u 67 || { echo "no DHCP server listens on $node"; return 1; }
       leases=$(xcat_noted leases)
       xcat_offers $leases && return 0
       # These nodes may have been removed or changed since the note. That of another node is renewed by the activation, which needs xcatd now.
@@ -102,8 +101,8 @@ xcat_asks() {
       echo "DHCP on $nic does not offer ${leases##*,} to ${leases%%,*}" ;;
     tftp)
       file=$(xcat_small_file /tftpboot)
-      [ -n "$file" ] && grep -qs ':0045 ' /proc/net/udp /proc/net/udp6 && curl -gs -m 3 -o /dev/null "tftp://$at/$file" && return 0
-      grep -qs ':0045 ' /proc/net/udp /proc/net/udp6 && remedy='' || remedy=". Its server is not running; xcatd starts it: systemctl restart xcatd"
+      [ -n "$file" ] && _host_listens u 69 && curl -gs -m 3 -o /dev/null "tftp://$at/$file" && return 0
+      _host_listens u 69 && remedy='' || remedy=". Its server is not running; xcatd starts it: systemctl restart xcatd"
       echo "TFTP at $vip does not deliver /tftpboot/$file$remedy" ;;
     http)
       file=$(xcat_small_file /install/postscripts)

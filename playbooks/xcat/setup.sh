@@ -77,7 +77,7 @@ _xcat_can_copy() {
     need=$((need + $(du -sk "$d/" | cut -f 1)))
     if [ -d "$shared$d.hawiz-part" ]; then need=$((need - $(du -sk "$shared$d.hawiz-part" | cut -f 1))); fi
   done
-  free=$(df -Pk "$shared" | awk 'END { print $4 }')
+  free=$(_host_free "$shared")
   [ "$need" -le "$free" ] || { echo "the data needs $((need / 1024)) MiB, and $shared has $((free / 1024)) MiB free" >&2; exit 1; }
 }
 

@@ -2,7 +2,7 @@
 
 # xcat_is_up: is there an xcatd to ask? A client of xCAT needs a third of a second to find that there is none.
 xcat_is_up() {
-  grep -qs ':0BB9 [0:]* 0A ' /proc/net/tcp /proc/net/tcp6 || runs xcatd || { echo "xcatd does not run on $node" >&2; return 1; }
+  _host_listens t 3001 || runs xcatd || { echo "xcatd does not run on $node" >&2; return 1; }
 }
 
 # xcat_db_state: a checksum of xCAT's tables, without its logs. It costs far less than lsdef.

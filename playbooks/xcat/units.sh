@@ -96,8 +96,7 @@ xcat_unit() {
 xcat_installed() {
   for u in "$@"; do
     if command -v systemctl >/dev/null 2>&1; then
-      load=$(systemctl show -p LoadState "$u") || return 126
-      if [ "$load" = LoadState=loaded ]; then echo "$u"; fi
+      if _host_unit_is "$u" LoadState loaded; then echo "$u"; fi
     elif [ -x "/etc/init.d/$u" ]; then echo "$u"; fi
   done
 }
@@ -113,7 +112,7 @@ runs() {
 _xcat_has_server() {
   runs "$1" || { echo "$1 does not run"; return 1; }
   case $1:$(systemctl show -p SubState -- "$1" 2>/dev/null) in
-    isc-dhcp-server*:SubState=exited) grep -qsx dhcpd /proc/[0-9]*/comm || { echo "$1 is active, but dhcpd has ended"; return 1; } ;;
+    isc-dhcp-server*:SubState=exited) [ -n "$(_host_processes dhcpd)" ] || { echo "$1 is active, but dhcpd has ended"; return 1; } ;;
   esac
 }
 

@@ -59,6 +59,7 @@ mod playbook_xcat; // the shipped playbook for xCAT
 mod polling;
 mod positions;
 mod prompt_pty; // keys at a prompt
+mod readers; // one reader for each kind of fact about a node
 mod readme; // README and docs are true
 mod reference; // the generated tables of the docs
 mod renew; // `plan --renew`

@@ -11,7 +11,7 @@ const CATALOGUE: &str = "crates/core/src/catalog";
 pub fn run(files: &str, script: &str) -> (i32, String) {
     let folder = TestCluster::new("");
     let text = format!(
-        "exec 2>&1; cd \"$0\"; for file in {CATALOGUE}/library/disk.sh {files}; do . \"./$file\"; done; cd \"$1\"; {script}"
+        "exec 2>&1; cd \"$0\"; for file in {CATALOGUE}/library/disk.sh {CATALOGUE}/library/readers.sh {files}; do . \"./$file\"; done; cd \"$1\"; {script}"
     );
     let out = Command::new("sh").args(["-euc", &text]).arg(testkit::project()).arg(&folder.dir).output();
     let out = out.expect("there is a shell");
@@ -116,7 +116,7 @@ fn before_its_setup_mariadb_answers_only_at_an_address_that_it_has() {
         [("vip", "0.0.0.0", true), ("", "0.0.0.0", false), ("vip", "127.0.0.1", false), ("vip", "[::1]", false)]
     {
         let script = format!(
-            "_my_listens() {{ :; }}; ip() {{ echo {held}; }}; ss() {{ echo 'LISTEN 0 80 {listens}:3306 *:*'; }}
+            "ip() {{ echo {held}; }}; ss() {{ echo 'LISTEN 0 80 {listens}:3306 *:*'; }}
             node_login=none node=a target=a port=3306 vip=192.0.2.1; _my_is_reached $vip"
         );
         assert_eq!(run("playbooks/mariadb/*.sh", &script).0, i32::from(!answers), "{held} {listens}");

@@ -7,7 +7,7 @@ use std::process::Command;
 /// Runs a script after the playbook's shell files. Gives its exit code and all that it prints.
 fn run(script: &str, arguments: &[&str]) -> (i32, String) {
     let text = format!(
-        "exec 2>&1; vip=10.0.0.10; for file in \"$0\"/*.sh \"$0\"/../node/position.sh \"$0\"/../../crates/core/src/catalog/library/disk.sh; do . \"$file\"; done; {script}"
+        "exec 2>&1; vip=10.0.0.10; for file in \"$0\"/*.sh \"$0\"/../node/position.sh \"$0\"/../../crates/core/src/catalog/library/disk.sh \"$0\"/../../crates/core/src/catalog/library/readers.sh; do . \"$file\"; done; {script}"
     );
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/playbooks/mariadb");
     let out = Command::new("sh").args(["-euc", &text, folder]).args(arguments).env("LC_ALL", "C").output();

@@ -62,7 +62,7 @@ fn run(state: &str, constraints: &[String], script: &str) -> (i32, String) {
     cluster.write_file("state", state);
     cluster.write_file("constraints", &format!("<constraints>{}</constraints>", constraints.concat()));
     let script = format!(
-        "for file in \"$0\"/pacemaker/*.sh \"$0/node/node.sh\"; do . \"$file\"; done{TOOLS}exec 2>&1; {script}"
+        "for file in \"$0\"/pacemaker/*.sh \"$0/node/node.sh\" \"$0/../crates/core/src/catalog/library/readers.sh\"; do . \"$file\"; done{TOOLS}exec 2>&1; {script}"
     );
     let folder = testkit::project().join("playbooks");
     let ran = Command::new("sh").args(["-euc", &script]).arg(folder).current_dir(&cluster.dir).output().unwrap();

@@ -10,7 +10,7 @@ use testkit::TestCluster;
 fn call(script: &str, args: &[&str]) -> (i32, String) {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/playbooks/valkey");
     let text = format!(
-        "exec 2>&1; for f in \"$0\"/*.sh \"$0\"/../node/position.sh \"$0\"/../../crates/core/src/catalog/library/disk.sh; do . \"$f\"; done; port=6379 vip=10.0.0.9 node=b; {script}"
+        "exec 2>&1; for f in \"$0\"/*.sh \"$0\"/../node/position.sh \"$0\"/../../crates/core/src/catalog/library/disk.sh \"$0\"/../../crates/core/src/catalog/library/readers.sh; do . \"$f\"; done; port=6379 vip=10.0.0.9 node=b; {script}"
     );
     let run = |shell: &[&str]| {
         let out = Command::new(shell[0]).args(&shell[1..]).args(["-euc", &text, folder]).args(args).output().ok()?;

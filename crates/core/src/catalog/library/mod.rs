@@ -17,8 +17,9 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-const FILES: [&str; 23] = [
+const FILES: [&str; 24] = [
     DISK_FUNCTIONS,
+    include_str!("readers.sh"),
     include_str!("values.sh"),
     include_str!("service.sh"),
     include_str!("network.sh"),
@@ -48,10 +49,10 @@ pub const DISK_FUNCTIONS: &str = include_str!("disk.sh");
 /// The names of these functions begin so.
 const DISK: &str = "_disk_";
 
-/// Whether a script of a playbook can call a function of this name: those that write files, and those that read HAProxy, a
-/// Compose project or the SSH server.
+/// Whether a script of a playbook can call a function of this name: those that write files, and those that read the node,
+/// HAProxy, a Compose project or the SSH server.
 pub fn is_for_scripts(name: &str) -> bool {
-    [DISK, "_haproxy_", "_compose_", "_sshd_"].iter().any(|prefix| name.starts_with(prefix))
+    [DISK, "_host_", "_haproxy_", "_compose_", "_sshd_"].iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// What the functions do that commands call directly: a name and a sentence without its subject on each line.
