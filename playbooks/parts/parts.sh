@@ -27,7 +27,7 @@ _part_runs() {
   shift 2
   for unit; do
     [ -d /run/systemd/system ] || break
-    state=$(_host_unit "$unit" ActiveState) || exit
+    state=$(_host_unit "$unit" ActiveState) || exit 126
     case $state in inactive | failed) continue ;; esac
     printf '%s\n' "its check fails, but the unit $unit is $state" >&2
     return 0

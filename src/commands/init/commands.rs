@@ -8,6 +8,7 @@ use super::nodes::{Contacts, NodeAnswer};
 use super::site_file::InputAnswer;
 use crate::console::warn;
 use crate::runner::login_prompts::LoginPrompter;
+use hawiz_core::catalog::Library;
 use hawiz_core::escape::escape_line;
 use hawiz_core::node_client::{LookCall, NodeClient, PreparedCommand};
 use hawiz_core::problem::{Exit, Fatal};
@@ -62,7 +63,8 @@ impl Servers {
         let call = |(node, address): (&String, &String)| {
             let [node_word, address, value] = [node, address, value].map(|text| quote_text(text));
             let script = format!(
-                "{FUNCTIONS}\nunit= more_units= more_ports= vip= node={node_word}\n{values}try_input {name} {value} {address}"
+                "{}{FUNCTIONS}\nunit= more_units= more_ports= vip= node={node_word}\n{values}try_input {name} {value} {address}",
+                Library::borrowed_by(FUNCTIONS)
             );
             let sent = PreparedCommand { script: script.into(), ..PreparedCommand::default() };
             LookCall { node: node.clone(), sent, deadline: DEADLINE }

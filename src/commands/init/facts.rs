@@ -10,7 +10,6 @@ use hawiz_core::catalog::Library;
 use hawiz_core::node_client::{LookCall, NodeClient, PreparedCommand};
 use hawiz_core::plan::Node;
 use hawiz_core::problem::{Fatal, Problems};
-use hawiz_core::shell::scan::scan;
 use hawiz_nodes::session::Fleet;
 use hawiz_playbook::planner::inputs::site_node;
 use hawiz_playbook::site::Site;
@@ -174,7 +173,7 @@ pub(super) fn collect(nodes: &[NodeAnswer], folder: &Path, colours: bool) -> Res
             let reply = fleet.look_all(&[LookCall { node: name.clone(), sent, deadline: DEADLINE }]).pop();
             reply.and_then(Result::ok).map_or_else(Facts::default, |reply| Facts::parse(&reply.out.to_display()))
         };
-        let borrowed = Library::definitions(&Library::read().called_by_script(&scan(FACTS).words));
+        let borrowed = Library::borrowed_by(FACTS);
         let script = super::haproxy::script_for(node) + &borrowed + FACTS;
         let facts = ask(script.clone());
         // The site file will have `become`. Only root sees the ports and the files of other users.

@@ -110,6 +110,11 @@ impl Library {
         self.called(&Vec::from_iter(words.iter().copied().filter(|word| is_for_scripts(word))))
     }
 
+    /// Returns the shell text that defines what files of the playbooks call, if they are sent without a plan.
+    pub fn borrowed_by(text: &str) -> String {
+        Library::definitions(&Library::read().called_by_script(&scan::scan(text).words))
+    }
+
     /// Returns the shell text that defines these functions.
     pub fn definitions(functions: &[&Function]) -> String {
         functions.iter().map(|f| format!("{}() {{\n{}\n}}\n", f.name, f.body)).collect()

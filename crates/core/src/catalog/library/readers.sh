@@ -74,6 +74,6 @@ _host_free() {
   _rows=${_rows% *}
   _rows=${_rows%"${_rows##*[! ]}"}
   _free=${_rows##* }
-  case $_free in '' | *[!0-9-]*) printf 'df does not tell the free space of %s\n' "$1" >&2; return 126 ;; esac
+  case ${_free#-} in '' | *[!0-9]*) printf 'df does not tell the free space of %s\n' "$1" >&2; return 126 ;; esac
   echo "$_free"
 }
