@@ -3,40 +3,35 @@
 use super::LIVENESS_TIMEOUT;
 use super::devices::{self, Devices};
 use super::fleet::connect_fleet;
-use super::login_prompts::answers_from_environment;
+use super::login_prompts::{LoginPrompter, answers_from_environment};
 use super::plans::{RunPlan, SystemPlan};
 use crate::cli::GlobalArgs;
 use crate::console::{color_mode, output_format, verbosity, warn};
-use crate::load::{LoadedFiles, LoadedPlan};
+use crate::load::LoadedPlan;
 use crate::ui::waiting::WaitingView;
 use crate::ui::{OutputFormat, Style};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::{Step, StepKind};
 use hawiz_core::problem::Fatal;
-use hawiz_nodes::session::{AnswerLimit, SlowLogin};
+use hawiz_nodes::session::{AnswerLimit, Fleet, SlowLogin};
 use hawiz_playbook::planner::PlanContext;
 use std::path::Path;
 
 pub(crate) fn ask_devices(common: &GlobalArgs, run: &mut RunPlan, attest: &[String]) -> Result<(), Fatal> {
     let mut tested = Vec::new();
-    for SystemPlan { files, loaded, .. } in
-        run.systems.iter_mut().filter(|system| system.loaded.plan.failover.is_some())
-    {
+    for system in run.systems.iter_mut().filter(|system| system.loaded.plan.failover.is_some()) {
+        let loaded = &system.loaded;
         if loaded.plan.lost_node().is_some() || !tested.contains(&loaded.plan.describe()) {
             tested.push(loaded.plan.describe());
             let attest = Vec::from_iter(attest.iter().filter(|node| loaded.plan.node(node).is_some()).cloned());
-            ask_for_system(common, files, loaded, &attest)?;
+            ask_for_system(common, system, &attest)?;
         }
     }
     Ok(())
 }
 
-fn ask_for_system(
-    common: &GlobalArgs,
-    files: &LoadedFiles,
-    loaded: &mut LoadedPlan,
-    attest: &[String],
-) -> Result<(), Fatal> {
+fn ask_for_system(common: &GlobalArgs, system: &mut SystemPlan, attest: &[String]) -> Result<(), Fatal> {
+    let SystemPlan { files, loaded, fleet } = system;
     if files.site.nodes.iter().all(|(_, node)| node.fence.is_empty()) {
         return Ok(());
     }
@@ -46,7 +41,7 @@ fn ask_for_system(
     match loaded.plan.lost_node().map(String::from) {
         Some(lost) => skip_question_if_off(loaded, &devices, &lost, &state_dir, attest),
         None => {
-            let problems = test_devices(loaded, &devices, &state_dir);
+            let problems = test_devices(loaded, &devices, &state_dir, fleet);
             wait.suspend(|| problems.iter().for_each(|problem| warn(&format!("warning: {problem}"))));
         }
     }
@@ -67,13 +62,20 @@ fn show_device_wait(common: &GlobalArgs, nodes: &[String]) -> WaitingView {
 }
 
 /// Before a planned failover: tests the fence devices of both nodes, in case they are needed. Returns a
-/// sentence for each problem. A node that does not answer soon is left to the run.
-fn test_devices(loaded: &LoadedPlan, devices: &Devices, state_dir: &Path) -> Vec<String> {
+/// sentence for each problem. A node that does not answer soon is left to the run. It takes the logins of the
+/// `last` fleet, and leaves its own there.
+fn test_devices(
+    loaded: &LoadedPlan,
+    devices: &Devices,
+    state_dir: &Path,
+    last: &mut Option<Fleet<LoginPrompter>>,
+) -> Vec<String> {
     let mut nodes = devices.nodes();
     nodes.retain(|n| loaded.plan.source() == Some(n) || loaded.plan.target.as_ref() == Some(n));
     let fleet = connect_fleet(&loaded.plan, &loaded.site_folder, state_dir, answers_from_environment());
     let limit = AnswerLimit::new(LIVENESS_TIMEOUT, SlowLogin::AfterHandshake);
-    devices.warnings(state_dir, nodes, &mut fleet.answers_within(limit))
+    let logins = last.take().and_then(|last| last.logins());
+    devices.warnings(state_dir, nodes, last.insert(fleet.with_logins(logins).answers_within(limit)))
 }
 
 /// Before an unplanned failover: removes the question whether to cut the power of the lost node, if it

@@ -64,7 +64,7 @@ use hawiz_core::shell::Value;
 use hawiz_core::signal::{Interrupts, Signals};
 use hawiz_engine::{Clock, Engine, EngineParts, EventSink, RunOptions};
 use hawiz_journal::journal::Journal;
-use hawiz_nodes::session::{Drills, Fleet};
+use hawiz_nodes::session::{Drills, Fleet, Logins};
 use hawiz_playbook::site::{AnswersFile, NotifyEvent};
 use hawiz_playbook::translate::EventTranslator;
 use login_prompts::LoginPrompter;
@@ -98,12 +98,19 @@ pub(crate) struct PreparedRun {
 }
 
 impl PreparedRun {
-    /// The runs of one command. They share the signals, and a joint run its screen too.
-    pub fn prepare(common: &GlobalArgs, plans: &[&LoadedPlan], answer: &AnswerArgs) -> Result<Vec<PreparedRun>, Fatal> {
+    /// The runs of one command. They share the signals, and a joint run its screen too. `logins`: those that the planning has
+    /// left open, in the order of the plans.
+    pub fn prepare(
+        common: &GlobalArgs,
+        plans: &[&LoadedPlan],
+        answer: &AnswerArgs,
+        logins: Vec<Option<Logins>>,
+    ) -> Result<Vec<PreparedRun>, Fatal> {
+        let mut logins = logins.into_iter();
         let answers = answer_flags::for_each(plans, answer)?;
         let (signals, last_shown, mut all) = (install_signals()?, Rc::default(), Vec::new());
         for (loaded, answer) in plans.iter().zip(answers) {
-            let prepared = PreparedRun::new(common, loaded, answer, Rc::clone(&signals))?;
+            let prepared = PreparedRun::new(common, loaded, answer, Rc::clone(&signals), logins.next().flatten())?;
             if loaded.plan.is_joint() {
                 let part = ui::Part { system: loaded.plan.system_name().into(), last_shown: Rc::clone(&last_shown) };
                 prepared.screen.borrow_mut().views.is_part(&part);
@@ -118,6 +125,7 @@ impl PreparedRun {
         loaded: &LoadedPlan,
         answer: AnswerArgs,
         signals: Rc<Signals>,
+        logins: Option<Logins>,
     ) -> Result<PreparedRun, Fatal> {
         let (site_folder, state_dir) = (&*loaded.site_folder, &common.state_dir()?);
         let overrides = parse_overrides(&answer.overrides)?;
@@ -154,7 +162,8 @@ impl PreparedRun {
         }
         let prompter = login_prompts::login_prompter(operator.clone());
         let drills = if plan.sandbox().is_some() { Drills::Own } else { Drills::End };
-        let mut fleet = fleet::connect_fleet(&plan, site_folder, state_dir, prompter).with_drills(drills);
+        let mut fleet =
+            fleet::connect_fleet(&plan, site_folder, state_dir, prompter).with_logins(logins).with_drills(drills);
         // The sessions open while the operator reads and answers.
         fleet.preconnect(&plan.required_nodes(true));
         let secrets = secret_values::load(&plan, site_folder, operator.as_ref())?;

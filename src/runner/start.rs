@@ -36,10 +36,8 @@ impl RunPlan {
 
     /// `kind`: what a failover among the runs proves.
     pub fn start(&mut self, common: &GlobalArgs, args: &RunArgs, kind: TestKind) -> Result<Ended, Fatal> {
-        for system in &mut self.systems {
-            // A run opens its own connections.
-            system.fleet = None;
-        }
+        // A run opens its own sessions.
+        let logins = Vec::from_iter(self.systems.iter_mut().map(|system| system.fleet.take()?.logins()));
         let (plans, mut args) = (self.plans(), args.clone());
         answer_flags::for_each(&plans, &args.answer)?;
         let state_dir = common.state_dir()?;
@@ -48,7 +46,7 @@ impl RunPlan {
             check_state_dirs(&loaded.plan, &state_dir)?;
             args.comment = require_reason(common, loaded, &args)?;
         }
-        let prepared = PreparedRun::prepare(common, &plans, &args.answer)?;
+        let prepared = PreparedRun::prepare(common, &plans, &args.answer, logins)?;
         let main = &plans.iter().rfind(|loaded| loaded.plan.failover.is_some()).unwrap_or(&plans[0]).plan;
         let run = journal::new_run_id(main.procedure.as_str(), main.target.as_deref(), chrono::Utc::now());
         if main.is_joint() {

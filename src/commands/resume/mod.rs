@@ -70,7 +70,7 @@ pub(super) fn run(common: &GlobalArgs, site: &CurrentSite, request: &ResumeReque
     // The walk of a single run continues a rollback by itself.
     let direction = if is_undo && is_joint { Direction::RollBack } else { request.direction };
     let mut active = Vec::new();
-    for (run, prepared) in runs.iter().zip(PreparedRun::prepare(common, &plans(&runs), &answer)?) {
+    for (run, prepared) in runs.iter().zip(PreparedRun::prepare(common, &plans(&runs), &answer, Vec::new())?) {
         let is_last = active.len() + 1 == runs.len();
         active.push(run.reopen(common, prepared, direction, note.clone().filter(|_| is_last), is_last)?);
     }

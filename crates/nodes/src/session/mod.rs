@@ -87,6 +87,10 @@ pub struct TimedReply {
     pub reply: Result<LookReply, Unreachable>,
 }
 
+/// The open SSH connections of a fleet, with the passwords that they have needed.
+#[derive(Clone)]
+pub struct Logins(Arc<Connections>);
+
 /// The sessions with the nodes of one run. `P` answers login prompts. It is called only on the
 /// thread that uses the fleet, so it need not be `Send`.
 pub struct Fleet<P = NoLoginPrompter> {
@@ -158,6 +162,22 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
             recalled: self.recalled,
             peer_checks: self.peer_checks,
         }
+    }
+    /// Returns the logins for a fleet that follows at once. `None` if a node has not answered: that fleet must try it anew.
+    pub fn logins(&self) -> Option<Logins> {
+        let is_unused = |s: &NodeSession| {
+            let node = &s.connector.node;
+            self.connections.login_state(node) == LoginState::Idle && self.connections.ssh_info(node).is_none()
+        };
+        self.sessions.iter().all(|s| s.is_open() || is_unused(s)).then(|| Logins(Arc::clone(&self.connections)))
+    }
+    /// Opens its sessions over the connections of an earlier fleet for the same site.
+    pub fn with_logins(mut self, logins: Option<Logins>) -> Self {
+        if let Some(Logins(connections)) = logins {
+            self.sessions.iter_mut().for_each(|s| s.connector.connections = Arc::clone(&connections));
+            self.connections = connections;
+        }
+        self
     }
     /// Takes and shows only the locks that concern a system with these [`hawiz_core::plan::Identity::keys`].
     pub fn with_keys(mut self, keys: &[String]) -> Self {
