@@ -26,6 +26,8 @@ const DEFAULT_TIMEOUT: u32 = 2;
 const LOST_NODE_WAIT: Duration = Duration::from_secs(1);
 /// It waits so long for a check that tells neither a role nor whether the service answers.
 const SLOW_CHECK_WAIT: Duration = Duration::from_secs(3);
+/// And so long for all checks of a node, also those that tell its role or its position.
+const ALL_CHECKS_WAIT: Duration = Duration::from_secs(15);
 
 /// Gets a node and the words for its state, as soon as that is known.
 pub(crate) type OnAnswer<'a> = &'a (dyn Fn(&str, &str) + Sync);
@@ -71,7 +73,8 @@ impl Reading {
         if self.limit.slow_login != SlowLogin::UnlessSilent {
             return self;
         }
-        let limit = AnswerLimit { if_lost: LOST_NODE_WAIT, ..self.limit };
+        let for_checks = Some((ALL_CHECKS_WAIT, SLOW_CHECK_WAIT));
+        let limit = AnswerLimit { if_lost: LOST_NODE_WAIT, for_checks, ..self.limit };
         Reading { limit, check_deadline: Some(SLOW_CHECK_WAIT), ..self }
     }
 

@@ -69,6 +69,8 @@ pub struct NodeSession {
     pub(super) shares_client: bool,
     /// The sum of the deadlines that checks have missed.
     late_for: Duration,
+    /// When it began to wait for its first check.
+    pub(super) first_check: Option<Duration>,
     /// Why a login failed that took longer than `answer_limit`. The command does not wait for it again.
     pub(super) slow_failure: Option<ConnectError>,
     /// The other nodes do not reach it either; see [`super::peers`].
@@ -155,6 +157,7 @@ impl NodeSession {
             answer_limit: None,
             shares_client: false,
             late_for: Duration::ZERO,
+            first_check: None,
             slow_failure: None,
             is_lost: Arc::default(),
             connect_started: Duration::ZERO,
@@ -403,6 +406,7 @@ impl NodeSession {
     }
     /// Reads the answer to a check that was sent on the free channel.
     pub(super) fn read_look(&mut self, mut running: RunningLook, deadline: Duration) -> Result<LookReply, Broken> {
+        let deadline = self.time_for_check(deadline);
         let link = if self.step.is_some() { &mut self.second_channel } else { &mut self.link };
         let mut output = (HeadAndTail::new(LOOK_CAP), HeadAndTail::new(LOOK_CAP));
         let began = now();

@@ -10,6 +10,7 @@
 use super::connect::ConnectResult;
 use super::node_session::NodeSession;
 use super::peers::{Greeted, Suspect};
+use super::protocol::now;
 use super::recall::complete;
 use super::{Fleet, parallel, unknown_node};
 use crate::transport::{ConnectError, Connections, LoginPrompt, LoginReply, LoginState};
@@ -29,6 +30,8 @@ pub struct AnswerLimit {
     pub slow_login: SlowLogin,
     /// The limit for a silent node that its peers do not reach either.
     pub if_lost: Duration,
+    /// The time for all checks of a node together, and for each one that begins later.
+    pub for_checks: Option<(Duration, Duration)>,
 }
 
 /// Which logins may take longer than the limit, as long as in a run.
@@ -47,7 +50,7 @@ const LOGIN_POLL: Duration = Duration::from_millis(50);
 
 impl AnswerLimit {
     pub fn new(within: Duration, slow_login: SlowLogin) -> AnswerLimit {
-        AnswerLimit { within, slow_login, if_lost: within }
+        AnswerLimit { within, slow_login, if_lost: within, for_checks: None }
     }
 
     /// Whether the login of this node is still awaited after the limit.
@@ -63,6 +66,13 @@ impl AnswerLimit {
 }
 
 impl NodeSession {
+    /// Shortens the deadline of a check to what is left of [`AnswerLimit::for_checks`].
+    pub(super) fn time_for_check(&mut self, deadline: Duration) -> Duration {
+        let Some((all, least)) = self.answer_limit.and_then(|limit| limit.for_checks) else { return deadline };
+        let left = (*self.first_check.get_or_insert_with(now) + all).saturating_sub(now());
+        deadline.min(Duration::from_secs(left.as_secs()).max(least))
+    }
+
     /// Opens the session within the limit. A program that reaches no node is ended.
     pub(super) fn open_for_answer(
         &mut self,
