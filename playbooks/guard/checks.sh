@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Whether the boot guard would hold, and would let the active node start.
 
 # _guard_is_loaded UNIT: fails unless systemd asks the guard before it starts this unit, now and after its next reload. An empty
@@ -40,12 +41,18 @@ _guard_survives_drop_ins() {
 
 # _guard_has_running_unit UNIT: fails if another unit has started the server at $port.
 _guard_has_running_unit() {
-  guard_pid=$(_host_listeners tnp "$port" 2>/dev/null | sed -n '1 s/.*pid=\([0-9]*\).*/\1/p')
-  guard_x=$(sed -n 's|.*/\([^/]*\)\.service$|\1|p' "/proc/${guard_pid:-0}/cgroup" 2>/dev/null | head -n 1)
-  [ -n "$guard_x" ] && [ "$guard_x" != "${1%.service}" ] || return 0
+  local pid line unit=''
+  pid=$(_host_listeners tnp "$port" 2>/dev/null) || return 0
+  pid=${pid%%"
+"*}
+  case $pid in *pid=*) pid=${pid##*pid=} pid=${pid%%[!0-9]*} ;; *) return 0 ;; esac
+  { while read -r line; do
+    case $line in */*.service) unit=${line##*/} unit=${unit%.service}; break ;; esac
+  done <"/proc/$pid/cgroup"; } 2>/dev/null || :
+  [ -n "$unit" ] && [ "$unit" != "${1%.service}" ] || return 0
   # A server that was started by hand may be in the unit of sshd.
-  _host_unit_is "$guard_x" MainPID "$guard_pid" && ! _guard_is_loaded "$guard_x" 2>/dev/null || return 0
-  echo "$guard_x runs the server, and has no boot guard. In the site file: vars = { unit = \"$guard_x\" }. Then: hawiz setup all" >&2
+  _host_unit_is "$unit" MainPID "$pid" && ! _guard_is_loaded "$unit" 2>/dev/null || return 0
+  echo "$unit runs the server, and has no boot guard. In the site file: vars = { unit = \"$unit\" }. Then: hawiz setup all" >&2
   return 1
 }
 
@@ -87,10 +94,11 @@ _guard_sees_server() {
 }
 
 # _guard_gets_answers [UNIT]: lets the guard of the active node ask the others. While this unit starts, they may be starting too.
+# A recent success of its watcher is enough, except for `check failover`, which sets HAWIZ_ASK.
 _guard_gets_answers() {
   [ -z "${1-}" ] || ! _host_unit_is "$1" ActiveState activating || _node_skip "$1 is starting"
   _guard_can_watch || _node_skip "$node has no boot guard that can be tested"
-  sh "/etc/hawiz/guard/$(_guard_name)" reach
+  sh "/etc/hawiz/guard/$(_guard_name)" reach "${HAWIZ_ASK:-lately}"
 }
 
 # _guard_note_templates: names the templates that are guarded with the units of a service.

@@ -53,9 +53,11 @@ impl Examination<'_> {
         let mut steps =
             self.files.playbook.procedure(Procedure::Status).into_iter().flatten().flat_map(|stage| &stage.steps);
         let has_them = steps.any(|step| step.remedy.is_some());
-        let Some(Ok(status)) = has_them.then(|| self.files.make_plan(Procedure::Status, None, None)) else {
+        let Some(Ok(mut status)) = has_them.then(|| self.files.make_plan(Procedure::Status, None, None)) else {
             return Vec::new();
         };
+        // `status` itself may rely on a result that a node has stored.
+        status.env.push(("HAWIZ_ASK".into(), "anew".into()));
         let is_wanted = |step: &Step| {
             self.files.playbook.remedy_of(&step.id).is_some_and(|remedy| remedy.procedure == Procedure::Setup)
         };

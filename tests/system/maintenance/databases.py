@@ -183,6 +183,8 @@ def the_guard_forgets_a_node_that_has_left(hosts: System) -> None:
 def a_guard_without_its_key_is_reported_and_repaired(hosts: System) -> None:
     for node in (hosts.standby, hosts.active):
         hosts.on(node, "sed -i /hawiz-guard/d /root/.ssh/authorized_keys")
+        # After some minutes, `status` no longer relies on the last login of the watcher.
+        hosts.on(hosts.active, f"touch -c -d '-5 minutes' /run/hawiz-{KIND}.channels/reached")
         assert node == hosts.active or "Permission denied" in " ".join(hosts.hawiz("status").split())
         hosts.hawiz("check", "failover", "--strict", code=4, says="lacks the keys of the other nodes")
         hosts.hawiz("setup", "all", "--yes")

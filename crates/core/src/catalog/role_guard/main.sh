@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC3043 # All shells of the nodes know `local`.
 
 key_comment=hawiz-guard-$name
 
@@ -34,13 +34,20 @@ is_installed() {
 
 # fits ADDRESS NODES ADDRESSES [UNITS]: was it set up with these values of the site file? ADDRESSES has lines NODE ADDRESS.
 fits() {
+  local known="$node" peer count=1 name_of_peer now
   [ "$1" = "$address" ] || die "it was set up for ${address:-no virtual IP}"
-  known=$(for peer in $peers "$node"; do echo "${peer%%=*}"; done | sort)
-  [ "$(echo "$2" | tr ' ' '\n' | sort)" = "$known" ] || die "it was set up for the nodes $(echo "$known" | paste -s -d ' ' -)"
-  for peer in $peers; do
-    now=$(echo "$3" | awk -v "peer=${peer%%=*}" '$1 == peer { print $2 }')
-    [ "${now:-${peer#*=}}" = "${peer#*=}" ] || die "it was set up for another address of ${peer%%=*}"
+  for peer in $peers; do known="$known ${peer%%=*}" count=$((count + 1)); done
+  for peer in $2; do
+    case " $known " in *" $peer "*) count=$((count - 1)) ;; *) count=-1; break ;; esac
   done
+  [ "$count" = 0 ] || die "it was set up for the nodes $(echo "$known" | tr ' ' '\n' | sort | paste -s -d ' ' -)"
+  while read -r name_of_peer now _; do
+    for peer in $peers; do
+      [ "${peer%%=*}" != "$name_of_peer" ] || [ "${now:-${peer#*=}}" = "${peer#*=}" ] || die "it was set up for another address of $name_of_peer"
+    done
+  done <<END
+$3
+END
   [ "${4-$units}" = "$units" ] || die "it was set up for the units $(echo "$units" | paste -s -d ' ' -)"
 }
 
@@ -52,7 +59,7 @@ case ${1-} in
   watch) watch ;;
   compare) compare_and_open ;;
   restart-watch) stop_helper "$watcher"; start_watcher ;;
-  reach) reach ;;
+  reach) [ "${2-}" = lately ] && has_reached_lately || reach ;;
   release) release_lock; note_normal_stop ;;
   stopping) stopping ;;
   wait) wait_for_peers ;;

@@ -10,6 +10,8 @@ watcher=hawiz-watch-$name.service
 watch_settings=/etc/hawiz/watch/$name
 # Programs such as fail2ban ban a host whose logins fail often.
 AFTER_REFUSAL=180
+# So often, in seconds, the watcher makes the requests of a boot, each with a new login.
+REACH_EVERY=180
 
 start_watcher() { [ ! -e "$watch_settings" ] || start_helper "$watcher" watch "hawiz stops $name if another node has taken over"; }
 
@@ -27,12 +29,31 @@ watch() {
     if is_recorded_active && [ ! -e "$run.closed" ]; then
       for peer in $peers; do watch_peer "${peer%%=*}" "${peer#*=}" & done
       wait
+      note_reach
     elif [ -n "${has_parts-}" ]; then
       stop_stray_service
     fi
     [ ! -e "$run.starting" ] || verify_standby
     sleep "$every"
   done
+}
+
+# The file `reached` tells `status` that the requests of a boot have had their answers, and that no question has failed since.
+note_reach() {
+  waited=$((${waited:-0} + every))
+  [ "$waited" -ge "$REACH_EVERY" ] || [ "${noted_epoch-}" != "$epoch" ] || return 0
+  # `reach` asks nobody while this node is locked, and leaves out a lost node.
+  if lock_holder >/dev/null || grep -qs '^debt ' "$(record_file)"; then rm -f "$channels/reached"; return; fi
+  waited=0 noted_epoch=$epoch
+  for refusal in "$channels"/refusal.*; do [ ! -e "$refusal" ] || return 0; done
+  # A silent node must not delay the next question.
+  (if (channels=''; reach) 2>/dev/null; then read_record >"$channels/reached"; else rm -f "$channels/reached"; fi &)
+}
+
+# A run may have changed the nodes since.
+has_reached_lately() {
+  [ -n "$(find "$run.channels/reached" -newer "$0" -newermt "-$((REACH_EVERY + 60)) seconds" 2>/dev/null)" ] &&
+    [ "$(cat "$run.channels/reached")" = "$(read_record)" ]
 }
 
 # Sets `epoch`. A node that only `setup` has adopted has no record. Nor has a new one, whose package has started a server.
@@ -49,6 +70,7 @@ watch_peer() { # NODE ADDRESS
   refusal=$channels/refusal.$1
   [ ! -e "$refusal" ] || [ -z "$(find "$refusal" -newermt "-$AFTER_REFUSAL seconds")" ] || return 0
   if ! said=$(ask_guard "$1" "$2" record 2>&1); then
+    rm -f "$channels/reached"
     case $said in *'Permission denied'*)
       [ -e "$refusal" ] || echo "$1 refuses the login, and is asked only every $AFTER_REFUSAL s. See: hawiz status" >&2
       touch "$refusal" ;;
