@@ -1,30 +1,50 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # The configuration of a service: its files, and what they link, include or name.
 
 # Prints the files with the settings of an application that is not packaged.
 _sv_own_settings() {
+  local applications
   # shellcheck disable=SC2046,SC2086
-  _sv_settings_in $(_sv_working_folders $units $(_sv_behind_sockets); _sv_web_applications $units | cut -f 2 | sed '\,^/usr/share/,d') | sed '/[][ *?]/d'
+  applications=$(_sv_web_applications $units)
+  # shellcheck disable=SC2046,SC2086
+  set -- $(_sv_working_folders $units $(_sv_behind_sockets)
+    [ -z "$applications" ] || printf '%s\n' "$applications" | cut -f 2 | sed '\,^/usr/share/,d')
+  [ $# = 0 ] || _sv_settings_in "$@" | sed '/[][ *?]/d'
 }
 
 # _sv_with_those_of_source KIND: reads paths. A target prints the lines `KIND:PATH` of sv_all instead, so that both nodes tell of the same
 # files. It keeps its own certificates, and the names that the word of the source cannot hold.
 _sv_with_those_of_source() {
   if [ "$node" = "$from" ]; then sort -u; return; fi
-  { grep -E '[^-+@/._:A-Za-z0-9]|[.](pem|crt|cer|cert)$' || :; printf '%s\n' "$sv_all" | sed -n "s/^$1://p"; } | sort -u
+  sv_all=$sv_all awk -v "kind=$1:" '/[^-+@\/._:A-Za-z0-9]|[.](pem|crt|cer|cert)$/
+    END { for (i = split(ENVIRON["sv_all"], part, "\n"); i; i--) if (index(part[i], kind) == 1) print substr(part[i], length(kind) + 1) }' | sort -u
 }
 
 # _sv_find_configuration PLACE...: sets sv_files, and sv_linked, sv_hosts, sv_hosted and sv_named to what they lead to.
 _sv_find_configuration() {
-  sv_files=$(_sv_enabled_files "$@")
-  sv_linked=$(printf '%s\n' "$sv_files" | _sv_link_targets | _sv_with_those_of_source linked)
-  sv_files=$({
+  sv_files=$(_sv_enabled_files "$@") sv_hosted=
+  # Only the line of a link has a tab.
+  sv_linked=$({ [ "${sv_files%%"	"*}" = "$sv_files" ] || printf '%s\n' "$sv_files" | _sv_link_targets; } | _sv_with_those_of_source linked)
+  [ -z "$sv_linked" ] || sv_files=$({
     printf '%s\n' "$sv_files"
     printf '%s\n' "$sv_linked" | while IFS= read -r sv_path; do [ ! -f "$sv_path" ] || _sv_configuration_files "$sv_path"; done
   } | sort -u)
   sv_hosts=$(printf '%s\n' "$sv_files" | _sv_hosted_folders "$@" | _sv_with_those_of_source hosted)
-  sv_hosted=$(for sv_folder in $sv_hosts; do _sv_enabled_files "$sv_folder"; done)
-  sv_files=$(printf '%s\n' "$sv_files" "$sv_hosted" | sort -u)
+  if [ -n "$sv_hosts" ]; then
+    sv_hosted=$(for sv_folder in $sv_hosts; do _sv_enabled_files "$sv_folder"; done)
+    sv_files=$(printf '%s\n' "$sv_files" "$sv_hosted" | sort -u)
+  fi
   sv_named=$(printf '%s\n' "$sv_files" | _sv_named_in_files | _sv_with_those_of_source named)
+}
+
+# _sv_read_settings PROGRAM: reads the output of _sv_configuration_files, and runs this program of awk. Its function `setting` gets each
+# line of the files that is no comment. `each(TEXT, PATTERN)` calls its function `found` for each match.
+_sv_read_settings() {
+  awk -F '\t' "$1"'
+    function each(text, pattern,  word) {
+      while (match(text, pattern)) { word = substr(text, RSTART, RLENGTH); text = substr(text, RSTART + RLENGTH); found(word) }
+    }
+    NF == 1 { while ((getline line <$1) > 0) if (line !~ /^[ \t\r]*[#;]/) setting(line); close($1) }'
 }
 
 # _sv_enabled_files PLACE...: what is available counts only if a link enables it.
@@ -77,42 +97,50 @@ _sv_link_targets() {
 # _sv_hosted_folders PLACE...: reads the same, and prints the folder /etc/NAME of each application that a server runs for another package.
 # Its configuration includes a file of /etc/NAME, or names /usr/share/NAME or /var/lib/NAME.
 _sv_hosted_folders() {
-  awk -F '\t' 'NF == 1' | {
-    sv_rows=$(cat)
-    printf '%s\n' "$sv_rows" | sed -n 's|^\(/etc/[^/]*\)/[^/]*$|\1|p'
-    printf '%s\n' "$sv_rows" | tr '\n' '\0' | xargs -0r grep -hvE '^[[:space:]]*[#;]' 2>/dev/null |
-      { grep -oE '/(usr/share|var/lib)/[-_A-Za-z0-9]+' || :; } | sed 's|.*/|/etc/|'
-  } | sort -u | while IFS= read -r sv_folder; do
-    case " $* " in *" $sv_folder "* | *" $sv_folder/"*) continue ;; esac
-    [ ! -d "$sv_folder" ] || echo "$sv_folder"
+  local folder
+  _sv_read_settings '
+    function found(path) { sub(/.*\//, "/etc/", path); if (!seen[path]++) print path }
+    function setting(line) { each(line, "/(usr/share|var/lib)/[-_A-Za-z0-9]+") }
+    NF == 1 && /^\/etc\/[^\/]*\/[^\/]*$/ { folder = $1; sub(/\/[^\/]*$/, "", folder); found(folder) }' | while IFS= read -r folder; do
+    case " $* " in *" $folder "* | *" $folder/"*) continue ;; esac
+    [ ! -d "$folder" ] || echo "$folder"
   done
 }
 
 # Reads the same, and prints what these files name: certificates, local sockets and ports, document roots, and folders in the places for
-# what a host serves.
+# what a host serves. Of a packaged application it prints the whole folder, because its plugins are beside the document root. So is the
+# working folder of its unit.
+# shellcheck disable=SC2086 # Units.
 _sv_named_in_files() {
-  sv_rows=$(awk -F '\t' 'NF == 1' | tr '\n' '\0' | xargs -0r grep -hvE '^[[:space:]]*[#;]' 2>/dev/null) || :
-  {
-    printf '%s\n' "$sv_rows" | sed -E 's,/*(127[.]0[.]0[.]1|localhost):, localhost:,g' | { grep -oE 'localhost:[0-9]+|/[-+@/._A-Za-z0-9]+' || :; } |
-      sed 's,/*$,,' | { grep -E '^localhost:|^/(var/www|srv|opt)/.|[.](pem|crt|cer|cert|key|sock)$' || :; }
-    printf '%s\n' "$sv_rows" | _sv_document_roots
-  } | sort -u | _sv_outside | awk '{ for (place in seen) if (index($0, place "/") == 1) next; seen[$0]; print }' | head -n 100
-}
-
-# Reads lines of a configuration, and prints the folders that they serve. Of a packaged application it prints the whole folder, because its
-# plugins are beside the document root. So is the working folder of its unit.
-_sv_document_roots() {
-  # shellcheck disable=SC2086
-  { tr -d '";=*'; [ -z "$units" ] || systemctl show --value -p WorkingDirectory $units 2>/dev/null | sed -n 's,^[-!]*\(/usr/share/\),root \1,p'; } |
-    awk '{ key = tolower($1) } key ~ /^((server[.])?document-?root|root|passenger_?app_?root)$/ && NF == 2 || key == "alias" && NF <= 3 { print $NF }' |
-    sed -E 's,/*$,,; s,^(/usr/share/[^/]+)/.*,\1,; \,^(/[-+@._A-Za-z0-9]+)+$,!d; \,^/(usr|var|var/lib|usr/share|usr/local|home|root|mnt|srv|opt|var/www)$,d
-      \,^/(etc|run|tmp|dev|proc|var/(cache|log|run|tmp)|usr/share/(javascript|doc|httpd|apache2|nginx))(/|$),d'
+  local sv_working
+  sv_working=$([ -z "$units" ] || systemctl show --value -p WorkingDirectory $units 2>/dev/null || :)
+  export sv_working
+  _sv_read_settings '
+    function found(name) { sub(/\/+$/, "", name); if (name ~ /^localhost:|^\/(var\/www|srv|opt)\/.|[.](pem|crt|cer|cert|key|sock)$/) print name }
+    function root(path) {
+      sub(/\/+$/, "", path)
+      if (match(path, /^\/usr\/share\/[^\/]+\//)) path = substr(path, 1, RLENGTH - 1)
+      if (path ~ /^(\/[-+@._A-Za-z0-9]+)+$/ && path !~ /^\/(usr|var|var\/lib|usr\/share|usr\/local|home|root|mnt|srv|opt|var\/www)$/ &&
+        path "/" !~ /^\/(etc|run|tmp|dev|proc|var\/(cache|log|run|tmp)|usr\/share\/(javascript|doc|httpd|apache2|nginx))\//) print path
+    }
+    function setting(line,  text, word, n, key) {
+      text = line; gsub(/\/*(127[.]0[.]0[.]1|localhost):/, " localhost:", text)
+      each(text, "localhost:[0-9]+|/[-+@/._A-Za-z0-9]+")
+      gsub(/[";=*]/, "", line); n = split(line, word, " "); key = tolower(word[1])
+      if (key ~ /^((server[.])?document-?root|root|passenger_?app_?root)$/ && n == 2 || key == "alias" && n <= 3) root(word[n])
+    }
+    BEGIN { for (i = split(ENVIRON["sv_working"], folder, "\n"); i; i--) if (sub(/^[-!]*\/usr\/share\//, "/usr/share/", folder[i])) root(folder[i]) }' |
+    sort -u | _sv_outside | awk '{ for (place in seen) if (index($0, place "/") == 1) next; seen[$0] } ++count <= 100'
 }
 
 # Reads the same, and prints the packages of the CGI programs that these files name, with their configuration. They run only during a request.
 _sv_parts_of_cgi_programs() {
-  awk -F '\t' 'NF == 1' | tr '\n' '\0' | xargs -0r grep -hiE '^[^#]*(SCRIPT_FILENAME|ScriptAlias)' 2>/dev/null |
-    grep -oE '/usr/[-+/._A-Za-z0-9]*[A-Za-z0-9]' | sort -u | while read -r sv_path; do
+  local programs
+  programs=$(_sv_read_settings '
+    function found(path) { if (!seen[path]++) print path }
+    function setting(line) { if (tolower(line) ~ /^[^#]*(script_filename|scriptalias)/) each(line, "/usr/[-+/._A-Za-z0-9]*[A-Za-z0-9]") }')
+  [ -n "$programs" ] || return 0
+  for sv_path in $programs; do
     [ ! -f "$sv_path" ] || _sv_packages "$sv_path"
   done | grep -v ^name: | while read -r sv_path; do
     echo "$sv_path"

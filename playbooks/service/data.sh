@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # _sv_copier ORDER...: gives the copier an order.
 _sv_copier() {
   if [ ! -e "/etc/hawiz/folders/$name/copier" ]; then echo "the copies are not set up: hawiz setup $node" >&2; return 1; fi
@@ -124,11 +125,12 @@ _sv_copier_can_save() {
 
 # Whether the copier was set up for the folders and the method of the site file.
 _sv_copier_fits() {
-  sv_wanted=$data:$(_sv_folders)
-  case $data in rsync | btrfs | zfs) ;; *) sv_wanted=: ;; esac
-  sv_file=/var/lib/hawiz-folders/$name/folders sv_has=:
-  [ ! -e "$sv_file" ] || sv_has=$(head -n 1 "$sv_file"):$(tail -n +2 "$sv_file")
-  [ "$(echo "$sv_has" | tr -s / | sed 's,/$,,')" != "$(echo "$sv_wanted" | tr -s / | sed 's,/$,,')" ] || return 0
-  echo "its copier $([ "$sv_has" = : ] && echo 'is not set up' || echo 'was set up for other folders or data'): hawiz setup all" >&2
+  local wanted has='' file="/var/lib/hawiz-folders/$name/folders"
+  case $data in rsync | btrfs | zfs) wanted="$data
+$(_sv_folders)" ;; *) wanted= ;; esac
+  [ ! -e "$file" ] || has=$(cat "$file")
+  [ "$has" != "$wanted" ] || return 0
+  [ "$(echo "$has" | tr -s / | sed 's,/$,,')" != "$(echo "$wanted" | tr -s / | sed 's,/$,,')" ] || return 0
+  echo "its copier $([ -z "$has" ] && echo 'is not set up' || echo 'was set up for other folders or data'): hawiz setup all" >&2
   return 1
 }

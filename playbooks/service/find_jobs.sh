@@ -1,10 +1,11 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Finds the periodic jobs of a service. `hawiz init` has these functions too.
 
 # _sv_cron_skips FILE: whether cron or run-parts leaves it out because of its name. On Debian a dot is enough, so operators rename a job
 # to NAME.disabled. Red Hat's run-parts has lists instead.
 _sv_cron_skips() {
   case $1 in */cron.*/*) ;; *) return 1 ;; esac
-  if [ "$(_sv_cron_unit)" = cron.service ]; then
+  if ! _sv_has_crond; then
     case ${1##*/} in *.*) return 0 ;; *) return 1 ;; esac
   fi
   case $1 in *.rpmsave | *.rpmorig | *.rpmnew) return 0 ;; */cron.d/*) return 1 ;; *.swp | *.cfsaved) return 0 ;; esac
@@ -12,24 +13,37 @@ _sv_cron_skips() {
 }
 
 # _sv_cron_unit: prints the name of the unit of cron.
-_sv_cron_unit() { if [ -e /usr/sbin/crond ]; then echo crond.service; else echo cron.service; fi; }
+_sv_cron_unit() { if _sv_has_crond; then echo crond.service; else echo cron.service; fi; }
+
+# _sv_has_crond: whether that is Red Hat's.
+_sv_has_crond() { [ -e /usr/sbin/crond ]; }
 
 # _sv_job_texts: prints `JOB<tab>FILE<tab>USER<tab>COMMAND` for each command of a timer that runs, and of cron. A job that
 # already runs on an active node only is left out.
 _sv_job_texts() {
+  local job
   _sv_timer_texts
-  for sv_job in /etc/crontab /etc/cron.d/* /etc/cron.*ly/* /var/spool/cron/* /var/spool/cron/crontabs/*; do
-    # A script that tests for the active node is no job to hold back.
-    case $sv_job in
-      *[!-A-Za-z0-9_./]*) continue ;;
-      /etc/cron.*ly/*) if [ ! -x "$sv_job" ] || grep -qs '/run/hawiz-.*[.]owner' "$sv_job"; then continue; fi ;;
-    esac
-    ! _sv_cron_skips "$sv_job" || continue
-    if [ ! -f "$sv_job" ] || [ ! -r "$sv_job" ] || grep -qsxF "PathChanged=$sv_job" /etc/systemd/system/hawiz-jobs-*.path; then continue; fi
-    awk -v "job=$sv_job" '/^[ \t]*(#|$)|\/run\/hawiz-.*[.]owner/ { next }
-      { user = job ~ /^\/var\// ? job : job ~ /ly\// || $1 !~ /^[-0-9*@~]/ ? "" : $1 ~ /^-?@/ ? $2 : $6; sub(/.*\//, "", user)
-        gsub(/\t/, " "); print job "\t" job "\t" user "\t" $0 }' "$sv_job"
+  set --
+  for job in /etc/crontab /etc/cron.d/* /etc/cron.*ly/* /var/spool/cron/* /var/spool/cron/crontabs/*; do
+    case $job in *[!-A-Za-z0-9_./]*) continue ;; /etc/cron.*ly/*) [ -x "$job" ] || continue ;; esac
+    if [ -f "$job" ] && [ -r "$job" ] && ! _sv_cron_skips "$job"; then set -- "$@" "$job"; fi
   done
+  { cat /etc/systemd/system/hawiz-jobs-*.path 2>/dev/null || :; } | awk -v "jobs=$*" '
+    sub(/^PathChanged=/, "") { is_watched[$0] }
+    END {
+      count = split(jobs, files, " ")
+      for (i = 1; i <= count; i++) {
+        job = files[i]; text = ""
+        while (!(job in is_watched) && (getline <job) > 0) {
+          # A script that tests for the active node is no job to hold back.
+          if (/\/run\/hawiz-.*[.]owner/) { if (job ~ /^\/etc\/cron[.][^\/]*ly\//) { text = ""; break }; continue }
+          if (/^[ \t]*(#|$)/) continue
+          user = job ~ /^\/var\// ? job : job ~ /ly\// || $1 !~ /^[-0-9*@~]/ ? "" : $1 ~ /^-?@/ ? $2 : $6; sub(/.*\//, "", user)
+          gsub(/\t/, " "); text = text job "\t" job "\t" user "\t" $0 "\n"
+        }
+        close(job); printf "%s", text
+      }
+    }'
 }
 
 # _sv_timer_texts: prints those of the timers. systemd is asked for all of them at once, and puts an empty line between its answers.

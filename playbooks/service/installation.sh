@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # What the service needs beside its folders: programs, packages and their configuration. No copy brings them.
 
 # Prints the ids of its processes. Without units, those are the processes that listen on its port.
@@ -22,10 +23,21 @@ _sv_lasting_processes() {
 
 # Copies the lines whose first field is a path that no failover moves. The fields are separated by tabs.
 _sv_outside() {
-  sv_moved=$(printf '%s\n' "$(_sv_folders)" "$mount" | while IFS= read -r sv_folder; do
-    [ -z "$sv_folder" ] || { printf '%s\n' "${sv_folder%/}"; readlink -f "$sv_folder" || :; }
-  done) awk -F '\t' 'BEGIN { n = split(ENVIRON["sv_moved"], moved, "\n") }
-    { for (i = 1; i <= n; i++) if (index($1 "/", moved[i] "/") == 1) next } 1'
+  local first folder moved=''
+  IFS= read -r first || [ -n "$first" ] || return 0
+  while IFS= read -r folder; do
+    [ -n "$folder" ] || continue
+    moved="$moved${folder%/}
+$({ cd -P "$folder" && pwd; } 2>/dev/null || readlink -f "$folder" || :)
+"
+  done <<END
+$(_sv_folders)
+$mount
+END
+  sv_moved=$moved sv_first=$first awk -F '\t' '
+    function copy(  i) { for (i = 1; i <= n; i++) if (moved[i] != "" && index($1 "/", moved[i] "/") == 1) return; print }
+    BEGIN { n = split(ENVIRON["sv_moved"], moved, "\n"); $0 = ENVIRON["sv_first"]; copy() }
+    { copy() }'
 }
 
 # _sv_named_paths PID...: prints the programs of these processes and of the units, and the installed files that their command lines name.
@@ -119,26 +131,44 @@ _sv_failover_facts() {
 
 # _sv_installation_facts WORD: prints the state of each thing in the output of _sv_installation.
 _sv_installation_facts() {
+  local part text packages='' needed='' places='' installed=0
   sv_all=$(printf '%s\n' "$1" | tr , '\n')
-  for sv_name in $(printf '%s\n' "$sv_all" | sed -n 's/^package://p'); do
-    sv_text=$(dpkg-query -W -f '${Version}' "$sv_name" 2>/dev/null || rpm -q --qf '%{EVR}' "$sv_name" 2>/dev/null) || sv_text=
-    _sv_fact warning "package $sv_name" "${sv_text:-missing}" "install the same version on both nodes"
-  done
-  for sv_path in $(printf '%s\n' "$sv_all" | grep ^/ | grep -v ^/etc/); do
-    sv_text=$(cksum "$sv_path" 2>/dev/null | awk '{ print $2 " bytes, checksum " $1 }')
-    _sv_fact warning "program $sv_path" "${sv_text:-missing}" "install the same version on both nodes"
-  done
-  for sv_name in $(printf '%s\n' "$sv_all" | sed -n 's/^user://p'); do
-    # A dynamic user exists only while its unit runs, and has no further group.
-    sv_text=$({ id -Gn "$sv_name" 2>/dev/null || :; } | tr ' ' '\n' | sed 1d | sort | paste -s -d , -)
-    _sv_fact warning "groups of $sv_name" "${sv_text:-none}" "give it the same on both nodes: usermod -aG GROUP $sv_name"
+  for part in $sv_all; do
+    case $part in
+      package:*) packages="$packages ${part#*:}" ;;
+      needed:*) needed="$needed ${part#*:}" ;;
+      /etc/*) places="$places $part" ;;
+      /*)
+        if text=$(cksum "$part" 2>/dev/null); then text="${text% *}" text="${text#* } bytes, checksum ${text% *}"; else text=missing; fi
+        _sv_fact warning "program $part" "$text" "install the same version on both nodes" ;;
+      user:*)
+        # A dynamic user exists only while its unit runs, and has no further group.
+        text=$(id -Gn "${part#*:}" 2>/dev/null) || text=
+        case $text in *' '*) text=$(printf '%s\n' "${text#* }" | tr ' ' '\n' | sort | paste -s -d , -) ;; *) text=none ;; esac
+        _sv_fact warning "groups of ${part#*:}" "$text" "give it the same on both nodes: usermod -aG GROUP ${part#*:}" ;;
+    esac
   done
   _sv_fact warning "time zone" "$(TZ=:/etc/localtime date +%z)" "give both nodes the same: timedatectl set-timezone"
-  # shellcheck disable=SC2046
-  _sv_needed_facts $(printf '%s\n' "$sv_all" | sed -n 's/^needed://p')
-  # The last work of the package manager. Each query touches files of rpm.
-  sv_installed=$({ stat -c %Y /var/lib/dpkg/status || rpm -qa --nodigest --nosignature --qf '%{INSTALLTIME}\n'; } 2>/dev/null | sort -n | tail -n 1)
-  case $1 in *package:*) ;; *) sv_installed=0 ;; esac
-  # shellcheck disable=SC2046
-  _sv_configuration_facts "${sv_installed:-0}" $(printf '%s\n' "$sv_all" | grep ^/etc/)
+  # shellcheck disable=SC2086
+  _sv_needed_facts $needed
+  if [ -n "$packages" ]; then
+    # shellcheck disable=SC2086
+    _sv_package_facts $packages
+    # The last work of the package manager. Each query touches files of rpm.
+    installed=$(stat -c %Y /var/lib/dpkg/status 2>/dev/null) ||
+      installed=$(rpm -qa --nodigest --nosignature --qf '%{INSTALLTIME}\n' 2>/dev/null | sort -n | tail -n 1)
+  fi
+  # shellcheck disable=SC2086
+  _sv_configuration_facts "${installed:-0}" $places
+}
+
+# _sv_package_facts NAME...: prints their versions. Each query reads the whole list of the package manager, so there is only one.
+# shellcheck disable=SC2016
+_sv_package_facts() {
+  { dpkg-query -W -f '${Package} ${Version}\n' "$@" || rpm -q --qf '%{NAME} %{EVR}\n' "$@" || :; } 2>/dev/null | awk -v "names=$*" -v OFS='\t' '
+    NF == 2 && !($1 in version) { version[$1] = $2 }
+    END {
+      for (i = split(names, name, " "); i; i--)
+        print "warning", "package " name[i], (name[i] in version ? version[name[i]] : "missing"), "install the same version on both nodes"
+    }'
 }

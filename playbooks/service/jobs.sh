@@ -8,9 +8,15 @@
 # shellcheck disable=SC2046,SC2086
 _sv_found_jobs() { [ ! -d /run/systemd/system ] || _sv_all_jobs | _sv_jobs_of "$(_sv_folders)" $units $(_sv_behind_sockets); }
 
-# Prints the found and the listed jobs, with those of their files that no failover moves.
-# shellcheck disable=SC2046,SC2086
-_sv_jobs_with_files() { _sv_files_of_jobs $(_sv_found_jobs) ${active_jobs-} | _sv_outside; }
+# _sv_report_jobs: warns of them. Prints the found and the listed ones, with those of their files that no failover moves, as one word.
+# shellcheck disable=SC2086
+_sv_report_jobs() {
+  local jobs
+  jobs=$(_sv_found_jobs)
+  _sv_warn_of_jobs "$jobs"
+  [ -z "$jobs${active_jobs-}" ] || _sv_files_of_jobs $jobs ${active_jobs-} | _sv_outside | tr '\n' ,
+  echo -
+}
 
 # _sv_warn_of_hooks: names the scripts that logrotate runs for the service. It rotates the logs of each node, so it is no job to hold back.
 _sv_warn_of_hooks() {
@@ -23,10 +29,10 @@ _sv_warn_of_hooks() {
   done
 }
 
-# _sv_warn_of_jobs: names those that run whichever node is active.
+# _sv_warn_of_jobs [FOUND]: names those that run whichever node is active.
 _sv_warn_of_jobs() {
   [ "$manager" = commands ] || _sv_warn_of_hooks
-  for sv_job in $(_sv_found_jobs); do
+  for sv_job in ${1-$(_sv_found_jobs)}; do
     sv_text="Add it"
     [ "$sv_job" != /etc/crontab ] || sv_text="Move its line to a file in /etc/cron.d and add that"
     printf '%s\n' "${active_jobs-}" "$units" | grep -qxF -e "$sv_job" ||

@@ -1,19 +1,33 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # What the running processes of a service use. `hawiz init` has these functions too.
 
 # _sv_processes UNIT...: prints the ids of their processes. Fails if systemd does not tell.
 _sv_processes() {
+  local groups line root
   [ $# != 0 ] || return 0
-  sv_groups=$(systemctl show -p ControlGroup "$@" 2>/dev/null) || sv_groups=
-  [ -n "$sv_groups" ] || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
-  case $sv_groups in *ControlGroup=/?*) ;; *) return 0 ;; esac
-  printf '%s\n' "$sv_groups" | sed -n 's|^ControlGroup=\(/..*\)|\1|p' | while IFS= read -r sv_group; do
-    find "/sys/fs/cgroup$sv_group" "/sys/fs/cgroup/systemd$sv_group" -name cgroup.procs -exec cat {} + 2>/dev/null || :
-  done | sort -u
+  groups=$(systemctl show -p ControlGroup "$@" 2>/dev/null) || groups=
+  [ -n "$groups" ] || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
+  while IFS= read -r line; do
+    case $line in ControlGroup=/?*) ;; *) continue ;; esac
+    root=/sys/fs/cgroup
+    [ -d "$root${line#*=}" ] || root=$root/systemd
+    _sv_processes_below "$root${line#*=}"
+  done <<END
+$groups
+END
+}
+
+# _sv_processes_below FOLDER: prints those of a cgroup and of the cgroups in it.
+_sv_processes_below() {
+  local pid inner
+  { while read -r pid; do echo "$pid"; done <"$1/cgroup.procs"; } 2>/dev/null || :
+  for inner in "$1"/*/; do [ ! -d "$inner" ] || _sv_processes_below "${inner%/}"; done
 }
 
 # _sv_written_files PID...: prints the files with data that they have open for writing. Logs, locks and what a system may
 # remove at any time do not count. Nor does a file outside the root directory of its process, which could not open it again.
 _sv_written_files() {
+  [ $# != 0 ] || return 0
   for sv_pid; do
     sv_root=$(readlink "/proc/$sv_pid/root") || continue
     find "/proc/$sv_pid/fd" -type l -perm -u=w -lname "${sv_root%/}/*" -printf '%p %l\n' 2>/dev/null || :
@@ -31,8 +45,9 @@ _sv_users_of() {
   [ $# != 0 ] || return 0
   {
     systemctl show --value -p User "$@"
-    { _sv_processes "$@" | sed 's,^,/proc/,'; _sv_web_applications "$@" | cut -f 2 | grep -E '^/var/(lib|cache)/'; } | xargs -r -d '\n' stat -c %U || :
-  } 2>/dev/null | sort -u | sed '/^\(root\|nobody\|UNKNOWN\|\)$/d'
+    { _sv_processes "$@"; _sv_web_applications "$@"; } |
+      awk -F '\t' 'NF == 1 { print "/proc/" $1 } $2 ~ /^\/var\/(lib|cache)\// { print $2 }' | xargs -r -d '\n' stat -c %U || :
+  } 2>/dev/null | awk '!/^(root|nobody|UNKNOWN)?$/ && !seen[$0]++'
 }
 
 # _sv_sqlite_files USER...: prints their SQLite databases. A web application opens one only during a request.

@@ -1,12 +1,18 @@
 # shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Finds the directories that have left the shared storage. `xcatconfig -c`, for example, replaces the link /root/.xcat by a local one.
 
+# _xcat_is_own_mount DIR: whether `mounts` names it.
+_xcat_is_own_mount() { [ -n "$mounts" ] && echo "$mounts" | grep -qxF -e "$1"; }
+
+# _xcat_leads_to_share DIR: whether it is a link to its place there. The storage need not be mounted, and is not entered for a plain link.
+_xcat_leads_to_share() { [ "$(readlink "$1")" = "$shared$1" ] || [ "$(readlink -m "$1")" = "$(readlink -m "$shared$1")" ]; }
+
 # _xcat_left_dirs: prints them. A node without any link was never set up.
 _xcat_left_dirs() {
   local dir left='' is_set_up=''
   for dir in $dirs $([ "$db" = sqlite ] || xcat_db_dir); do
-    if echo "$mounts" | grep -qxF -e "$dir"; then continue; fi
-    if [ "$(readlink -m "$dir")" = "$(readlink -m "$shared$dir")" ]; then is_set_up=1; else left="$left $dir"; fi
+    ! _xcat_is_own_mount "$dir" || continue
+    if _xcat_leads_to_share "$dir"; then is_set_up=1; else left="$left $dir"; fi
   done
   # shellcheck disable=SC2086
   [ -z "$is_set_up" ] || [ -z "$left" ] || printf '%s\n' $left

@@ -206,7 +206,7 @@ _xcat_can_join() {
 _xcat_is_linked() {
   _xcat_other_owner || return 0
   for dir in $dirs; do
-    if echo "$mounts" | grep -qxF -e "$dir" || [ "$(readlink -m "$dir")" = "$(readlink -m "$shared$dir")" ]; then continue; fi
+    if _xcat_is_own_mount "$dir" || _xcat_leads_to_share "$dir"; then continue; fi
     echo "$node is not set up: $dir is not linked to $shared$dir"
     return 1
   done

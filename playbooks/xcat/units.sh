@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Finds the units of DNS, DHCP and the console server under the names that they have on this node.
 
 # xcat_units: the units of DNS and DHCP on this node, as lines `KIND UNIT STATE BOOT WHY`. KIND is dns, dhcp, or helper for what makedhcp
@@ -13,6 +14,7 @@ xcat_units() {
         asked="$asked kea-dhcp-ddns kea-dhcp-ddns-server kea-ctrl-agent" ;;
     esac
   done
+  [ ! -d /run/systemd/units ] || asked=$(_xcat_with_unit_file $asked)
   [ -n "$asked" ] || return 0
   shown=$(systemctl show -p Id,Names,LoadState,ActiveState,UnitFileState $asked) || return 126
   printf '%s\n\n' "$shown" | awk -F = -v units=" $(echo $units) " '
@@ -31,6 +33,20 @@ xcat_units() {
     END { for (i = 1; i <= n; i++) print kind[i], unit[i], state[i], (i in listed ? "listed" : kind[i] == "helper" || kind[i] in covered ? "besides" : "instead") }'
 }
 
+# _xcat_with_unit_file UNIT...: prints those that have a file or run. systemd would search all its folders for each of the others.
+_xcat_with_unit_file() {
+  local unit file
+  for unit; do
+    unit=${unit%.service}
+    for file in "/etc/systemd/system/$unit.service" /run/systemd/*/"$unit.service" "/run/systemd/units/invocation:$unit.service" \
+      "/usr/local/lib/systemd/system/$unit.service" "/usr/lib/systemd/system/$unit.service" "/lib/systemd/system/$unit.service"; do
+      case $unit in *[.@]*) ;; *) [ -e "$file" ] || [ -L "$file" ] || continue ;; esac
+      echo "$unit"
+      break
+    done
+  done
+}
+
 # xcat_others CONDITION: the units of xcat_units that `units` does not list and for which the awk condition holds, with commas; `none` if
 # there are none
 xcat_others() {
@@ -47,6 +63,7 @@ xcat_others_running() { xcat_others '$3 != "inactive" && $3 != "failed"'; }
 # shellcheck disable=SC2016
 xcat_others_at_boot() {
   candidates=$(xcat_others '$4 ~ /^(enabled|generated)/') || return 126
+  [ "$candidates" != none ] || { echo none; return; }
   enabled=$(for u in $(echo "$candidates" | tr , ' '); do
     if [ "$u" != none ] && systemctl is-enabled -q "$u" 2>/dev/null; then echo "$u"; fi
   done | paste -s -d , -)
@@ -111,9 +128,17 @@ runs() {
 # _xcat_has_server UNIT: whether it runs. A unit that systemd has made of an init script stays active after its dhcpd has died.
 _xcat_has_server() {
   runs "$1" || { echo "$1 does not run"; return 1; }
-  case $1:$(systemctl show -p SubState -- "$1" 2>/dev/null) in
-    isc-dhcp-server*:SubState=exited) [ -n "$(_host_processes dhcpd)" ] || { echo "$1 is active, but dhcpd has ended"; return 1; } ;;
-  esac
+  case $1 in isc-dhcp-server*) ;; *) return 0 ;; esac
+  [ "$(_host_unit "$1" SubState 2>/dev/null)" != exited ] || [ -n "$(_host_processes dhcpd)" ] || { echo "$1 is active, but dhcpd has ended"; return 1; }
+}
+
+# _xcat_does_its_work UNIT: the same for the unit that stands for it on this node.
+_xcat_does_its_work() {
+  local found=''
+  case $1 in named* | bind9* | *dhcp*) found=$(xcat_unit "$1") ;; esac
+  found=${found%%"
+"*}
+  _xcat_has_server "${found:-$1}"
 }
 
 # _xcat_last_console: prints the console server to start, or `none`, and where that is noted.

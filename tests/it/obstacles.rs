@@ -148,7 +148,7 @@ fn a_file_that_cron_leaves_out_is_no_job() {
         [("cron", "purge denied allowed other first.last"), ("crond", "purge purge.disabled a.b allowed first.last")]
     {
         let script = format!(
-            "_sv_cron_unit() {{ echo {unit}.service; }}; mkdir cron.d cron.daily cron.weekly cron.monthly spool; touch {jobs}
+            "_sv_has_crond() {{ [ {unit} = crond ]; }}; mkdir cron.d cron.daily cron.weekly cron.monthly spool; touch {jobs}
             echo denied >cron.weekly/jobs.deny; echo allowed >cron.monthly/jobs.allow
             active_jobs=$(printf \"$PWD/%s\\n\" {jobs} gone); _sv_listed_cron_jobs | sed 's,.*/,,' | paste -s -d ' ' -"
         );

@@ -169,21 +169,24 @@ guard_unit() {
 guard_units() {
   # UNIT...: prints what systemd calls them: an alias by its own name, and
   # with postgresql the template postgresql@
+  local _u _asked='' _ids _templates=''
+  [ $# != 0 ] || return 0
   for _u in "$@"; do
     case $_u in
     *.service | *.socket | *.target | *.timer | *.path | *.mount | *.automount | *.swap) ;;
     *) _u=$_u.service ;;
     esac
-    _i=$(systemctl show -p Id "$_u") || exit 126
-    _i=${_i#Id=}
-    printf '%s\n' "${_i:-$_u}"
-    case ${_i:-$_u} in
-    *@*) ;;
-    *.service)
-      _i=${_i:-$_u} _i=${_i%.service}@.service
-      _t=$(systemctl list-unit-files --no-legend --no-pager "$_i" 2>/dev/null) || :
-      [ -z "$_t" ] || printf '%s\n' "$_i" ;;
-    esac
+    _asked="$_asked $_u"
+  done
+  _ids=$(systemctl show -p Id $_asked) || exit 126
+  for _u in ${_ids:-$_asked}; do
+    _u=${_u#Id=}
+    printf '%s\n' "$_u"
+    case $_u in *@*) ;; *.service) _templates="$_templates ${_u%.service}@.service" ;; esac
+  done
+  [ -n "$_templates" ] || return 0
+  { systemctl list-unit-files --no-legend --no-pager $_templates 2>/dev/null || :; } | while read -r _u _; do
+    printf '%s\n' "$_u"
   done
 }
 guard_wanted() {
@@ -211,27 +214,16 @@ guard_paths() {
 }
 guard_found() {
   # NAME: prints its files that are there, as guard_wanted does
-  guard_paths "$1" | while read -r _p; do
-    printf '%s\n' "$_p"
-    sed 's/^/ /' "$_p"
-  done
+  guard_paths "$1" | awk '{ print; while ((getline line <$0) > 0) print " " line; close($0) }'
 }
 guard_loaded() {
   # NAME UNIT...: has systemd read that they require it?
-  _all=$1
+  local _guard="hawiz-guard-$1.service" _shown
   shift
-  _units=$(guard_units "$@") || exit 126
-  for _u in $_units; do
-    case $_u in *@.service) continue ;; esac
-    _s=$(systemctl show -p LoadState -p Requires "$_u") || exit 126
-    case $_s in
-    *LoadState=loaded*)
-      case "$_s " in
-      *"hawiz-guard-$_all.service"*) ;;
-      *) printf '%s does not require the guard yet\n' "$_u" >&2; return 1 ;;
-      esac ;;
-    esac
-  done
+  [ $# != 0 ] || return 0
+  _shown=$(systemctl show -p Id -p LoadState -p Requires "$@") || exit 126
+  printf '%s\n' "$_shown" | _guard=$_guard awk -v RS= '/LoadState=loaded/ && !index($0, ENVIRON["_guard"]) {
+    sub(/.*Id=/, ""); sub(/\n.*/, ""); print $0 " does not require the guard yet"; exit 1 }' >&2
 }
 guard_same() {
   # FOUND WANTED: are these files the same? One that an earlier hawiz wrote lacks

@@ -122,20 +122,24 @@ _sshd_settings() {
 }
 _sshd_login() {
   # prints how the boot guards of other nodes log in to this one: USER,PORT,TYPE,KEY, with the key of its SSH server
-  _sshd=$(_sshd_settings)
-  _user=root
-  if printf '%s\n' "$_sshd" | grep -qE '^(permitrootlogin no$|allowusers |allowgroups |denyusers root$)'; then
-    # sshd has admitted the login of hawiz. The guard's answer needs no rights.
+  local _user _port _unfit _files _file _type _key _x
+  read -r _user _port _unfit _files <<END
+$(_sshd_settings | awk '
+    /^(permitrootlogin no$|allowusers |allowgroups |denyusers root$)/ { user = "other" }
+    $1 == "port" && !port { port = $2 }
+    $1 == "hostkey" { for (i = ++n; i > 1 && file[i - 1] < $2; i--) file[i] = file[i - 1]; file[i] = $2 }
+    # In FIPS mode sshd has no Ed25519.
+    /^(hostkeyalgorithms|pubkeyaccepted)/ && !/[ ,]ssh-ed25519(,|$)/ { unfit = "ssh-ed25519" }
+    END {
+      for (i = 1; i <= n; i++) keys[file[i] ~ /ed25519/] = keys[file[i] ~ /ed25519/] " " file[i] ".pub"
+      print (user ? user : "root"), (port ? port : 22), (unfit ? unfit : "-"), keys[1], keys[0] }')
+END
+  # sshd has admitted the login of hawiz. The guard's answer needs no rights.
+  [ "$_user" = root ] ||
     _user=$(printenv SUDO_USER || printenv DOAS_USER || id -nu "$(cat /proc/self/loginuid)" 2>/dev/null || echo root)
-  fi
-  _port=$(printf '%s\n' "$_sshd" | awk '$1 == "port" { print $2; exit }')
-  _files=$(printf '%s\n' "$_sshd" | sed -n 's/^hostkey \(.*\)/\1.pub/p' | sort -r)
-  # In FIPS mode sshd has no Ed25519.
-  _unfit=$(printf '%s\n' "$_sshd" |
-    awk '/^(hostkeyalgorithms|pubkeyaccepted)/ && !/[ ,]ssh-ed25519(,|$)/ { print "ssh-ed25519"; exit }')
-  for _file in $(echo "$_files" | grep ed25519 || :) $_files /etc/ssh/ssh_host_ed25519_key.pub; do
+  for _file in $_files /etc/ssh/ssh_host_ed25519_key.pub; do
     if [ -r "$_file" ] && read -r _type _key _x <"$_file" && [ "$_type" != "$_unfit" ]; then
-      echo "$_user,${_port:-22},$_type,$_key"
+      echo "$_user,$_port,$_type,$_key"
       return 0
     fi
   done
