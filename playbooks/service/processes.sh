@@ -122,7 +122,8 @@ _sv_recent_files() {
   done <<END
 $(findmnt -n -l -o TARGET 2>/dev/null | grep -E '^/(var/(lib|spool|www)|srv|opt|data|mnt)/' | grep -vE '/(docker|containers|kubelet|lxcfs)(/|$)')
 END
-  set -- "$@" -xdev -maxdepth 5 '(' -name '.*' -o -name log -o -name logs -o -name '*cache*' -o -name 't*mp' -o -name sessions -o -name run \
+  # A crontab is compared as a job, and the mail of cron to a user belongs to its node.
+  set -- "$@" -xdev -maxdepth 5 '(' -path /var/spool/cron -o -name '.*' -o -name log -o -name logs -o -name '*cache*' -o -name 't*mp' -o -name sessions -o -name run \
     -o -name 'hawiz*' -o -name docker -o -name containers -o -name node_modules -o -name '*venv'
   while IFS= read -r sv_path; do
     [ -z "$sv_path" ] || set -- "$@" -o -path "${sv_path%/}"
@@ -131,7 +132,7 @@ $sv_skipped
 END
   for sv_uid in $sv_owners; do
     timeout 10 find "$@" ')' -prune -o -type f -uid "$sv_uid" -mmin "-$sv_minutes" -size +0 ! -name '*.log' ! -name '*.log.*' ! -name '*.pid' \
-      ! -name '*.lock' -print 2>/dev/null || :
+      ! -name '*.lock' ! -path "/var/spool/mail/$(id -nu "$sv_uid" 2>/dev/null)" -print 2>/dev/null || :
   done | grep -v '	' | sort -u
 }
 
