@@ -16,7 +16,10 @@ newer_than apache2 file
 "#;
 
 fn verdict(delay: &str, link: &str, age: &str) -> (Option<i32>, String) {
-    let functions = include_str!("../../../playbooks/brest/server.sh");
+    let functions = concat!(
+        include_str!("../../../crates/core/src/catalog/library/readers.sh"),
+        include_str!("../../../playbooks/brest/server.sh")
+    );
     let cluster = TestCluster::new("");
     let script = format!("{functions}{UNIT}");
     let out = Command::new("sh").args(["-euc", &script, "sh", delay, link, age]).current_dir(&cluster.dir).output();
