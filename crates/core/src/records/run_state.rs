@@ -149,6 +149,10 @@ impl StepState {
     pub fn was_done(&self) -> bool {
         (self.has_succeeded || self.had_effect) && self.started_attempts() > 0
     }
+    /// The same, or a rollback has found the change of a command whose end was not known.
+    pub fn was_seen(&self) -> bool {
+        self.was_done() || self.was_seen_by_rollback
+    }
     /// Whether this run may have changed something here that was not undone.
     pub fn is_still_changed(&self) -> bool {
         self.started_attempts() > 0

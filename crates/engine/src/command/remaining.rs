@@ -71,7 +71,8 @@ pub(crate) fn left(cx: &mut Context, step: &Step, node: &str) -> EngineResult<Re
 ///
 /// A playbook's own check may not see everything that its change does. It is trusted only if
 /// the change itself reported a failure. It is not trusted after a success, after an exit
-/// code 0 without effect, or after an abort, unless it has seen the change go after an undo.
+/// code 0 without effect, after an abort, or after a rollback has seen the change, unless it has seen
+/// the change go after an undo.
 pub fn can_check_spare_undo(plan: &Plan, step: &Step, s: &StepState) -> bool {
     let is_by_hand = s.undo.iter().any(|undo| undo.ended && undo.claim.is_none());
     // A temporary change, such as a login, may be what the check needs.
@@ -79,7 +80,7 @@ pub fn can_check_spare_undo(plan: &Plan, step: &Step, s: &StepState) -> bool {
     let may_be_blind = earlier.any(|other| other.temporary);
     let has_gone = s.was_seen_by_rollback && s.undo.iter().any(|undo| undo.ended) && !may_be_blind;
     let is_of_catalog = step.done().is_some_and(|done| done.reading == ExitMeaning::Catalog);
-    is_of_catalog || is_by_hand || has_gone || !(s.was_done() || s.halfway)
+    is_of_catalog || is_by_hand || has_gone || !(s.was_seen() || s.halfway)
 }
 
 /// Failed steps that left nothing behind. Their undo needs no question.
@@ -160,7 +161,7 @@ pub(crate) fn judge_failed_undo(
     why: String,
 ) -> EngineResult<Outcome> {
     let done = undo_and_check(cx, step).and_then(|(_, done)| done);
-    let failed = !cx.run.state.steps.get(&step.instance).is_some_and(StepState::was_done);
+    let failed = !cx.run.state.steps.get(&step.instance).is_some_and(StepState::was_seen);
     let (result, missing) = match done.filter(|_| remains == Remains::Unclear) {
         Some(done) => {
             let result = cx.nodes.look(cx.run, step, node, done, LookPurpose::Undone)?;
