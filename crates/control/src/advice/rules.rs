@@ -100,7 +100,7 @@ pub(super) const RULES: &[Rule] = {
             |_| Vec::new()),
         rule("nothing known", Service,
             |it| it.is(Unknown) && it.source().is_none(),
-            |_| Vec::new()),
+            Situation::replace_any),
         rule("no former active node", Service,
             |it| it.source().is_none(),
             Situation::activate_any),

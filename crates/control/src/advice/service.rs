@@ -122,6 +122,17 @@ impl Situation {
         ranked(all.into_iter().map(|way| way.recommended_if(is_down && rivals.is_empty())).collect(), task)
     }
 
+    /// Any of the silent nodes may be the active one, so nothing is recommended.
+    pub(super) fn replace_any(&self) -> Vec<Advice> {
+        let (lost, nodes) = (self.unknown(), self.inactive());
+        if lost.is_empty() || nodes.is_empty() || self.serves() == Some(Reach::Yes) {
+            return Vec::new();
+        }
+        let activate = |node| self.activate(format!("If {} are lost", lost.join(" and ")), node).recommended_if(false);
+        let task = format!("Bring {} back (one of them may still be active)", lost.join(" and "));
+        ranked(nodes.into_iter().take(MAX_TARGETS).map(activate).collect(), task)
+    }
+
     /// The nodes that could take over, the most promising one first.
     pub(super) fn targets(&self, source: &str) -> Vec<&str> {
         let members = self.cluster.iter().filter(|node| !node.is_silent).map(|node| node.name.as_str());
