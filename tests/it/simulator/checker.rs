@@ -434,13 +434,14 @@ fn rollback_restores(scene: &Scene) -> Option<String> {
     })
 }
 
-/// After a failed undo, an invocation undoes only temporary changes of that node.
+/// After a failed undo, an invocation undoes no earlier change of that node, except temporary ones.
 fn failed_undo_holds_its_node(scene: &Scene) -> Option<String> {
     let commands = scene.started_by_run();
     let is_lasting = |step: &str| {
         let mut own = commands.iter().filter(|command| command.claim.step == step);
         own.any(|command| command.effects.iter().all(|(fact, _)| !fact.starts_with('t')))
     };
+    let turn = |step: &str| commands.iter().position(|command| command.claim.step == step);
     let mut failed: Vec<(&String, &String)> = Vec::new();
     scene.events().find_map(|event| match event {
         Event::UndoFinished { step, node, outcome: Outcome::UndoFailed(_), .. } if is_lasting(step) => {
@@ -448,7 +449,7 @@ fn failed_undo_holds_its_node(scene: &Scene) -> Option<String> {
             None
         }
         Event::UndoIntent { step, node, .. } if is_lasting(step) => {
-            let (_, other) = failed.iter().find(|(at, other)| *at == node && *other != step)?;
+            let (_, other) = failed.iter().find(|(at, other)| *at == node && turn(step) < turn(other))?;
             Some(format!("{step} was undone after the undo of {other} had failed"))
         }
         _ => None,

@@ -20,6 +20,9 @@ pub struct Operator {
     pub asked: usize,
 }
 
+/// The choice of an operator who has run the commands that a rollback has left. No story draws it.
+pub const UNDONE_BY_HAND: u8 = 16;
+
 impl Operator {
     fn answer(&self, question: &Question, number: u8) -> Answer {
         let is_off = |node: &str| !self.model.read().machine(node).has_power;
@@ -37,6 +40,7 @@ impl Operator {
             Question::Failure { .. } => choose(Choice::Quit),
             Question::Overdue { .. } => choose([Choice::Kill, Choice::Quit, Choice::Extend][usize::from(number) % 3]),
             Question::Attest { node, .. } if is_off(node) => Answer::Text(node.as_str().into()),
+            Question::Unknown { .. } if number == UNDONE_BY_HAND => choose(Choice::Happened),
             // The question is about an undo, or about a command without an effect.
             Question::Unknown { lines, .. } if lines[0].starts_with("its undo") => choose(Choice::DidNot),
             Question::Unknown { .. } => {

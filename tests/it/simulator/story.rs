@@ -2,7 +2,7 @@
 
 use super::checker::{self, Violation};
 use super::site::{Manner, Order, Site, System};
-use hawiz_core::records::event::Event;
+use hawiz_core::records::event::{Event, Outcome};
 use hawiz_core::records::next_step::NextStep;
 use hawiz_core::signal::StopRequest;
 use hawiz_model::{Behaviour, Device, Effect, Fault, Link, Moment};
@@ -305,7 +305,11 @@ fn follow_advice(site: &Site) -> Vec<Violation> {
         // Without a terminal, a resume first names what has changed since the run, and a login that it has lost.
         let is_worth_trying = |order: &Suggestion| tried.iter().filter(|other| *other == order).count() < 3;
         let Some(order) = advice.iter().find(|order| is_worth_trying(order)).cloned() else { break };
-        let manner = Manner { has_terminal: last_report.contains("on a terminal"), attests: true, ..Manner::default() };
+        let mut manner =
+            Manner { has_terminal: last_report.contains("on a terminal"), attests: true, ..Manner::default() };
+        if undo_by_hand(site) {
+            manner = Manner { has_terminal: true, choices: vec![super::operator::UNDONE_BY_HAND; 4], ..manner };
+        }
         follow_manual_advice(site, &last_report);
         match &order {
             Suggestion::Order(order) => drop(site.order(order, &manner)),
@@ -328,6 +332,21 @@ fn follow_advice(site: &Site) -> Vec<Violation> {
         rule: "advice-restores-service",
         text: format!("the service is not back after {tried:?} and {followed:?}"),
     }]
+}
+
+/// Removes the changes whose undo needs a login that has ended. Returns whether hawiz has asked for that.
+fn undo_by_hand(site: &Site) -> bool {
+    let (invocations, mut is_asked) = (site.invocations.borrow(), false);
+    for (_, event) in invocations.last().iter().flat_map(|last| &last.output) {
+        if let Event::UndoFinished { step, node, outcome: Outcome::UndoFailed(why), .. } = event
+            && why.contains("If the change is gone")
+            && let Some(number) = (0..10).find(|number| step.contains(&format!("/step{number}@")))
+        {
+            site.model.write().apply(Fault::ByHand(node.clone(), vec![(format!("x{number}"), Effect::Off)]));
+            is_asked = true;
+        }
+    }
+    is_asked
 }
 
 /// Does what hawiz asks the operator to do without a run.
