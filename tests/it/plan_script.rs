@@ -103,7 +103,7 @@ fn the_script_leaves_the_commands_of_a_run_in_their_order() {
         c.exits = vec![0, 3];
         c.run = Sh {
             binds: vec![("v".into(), Value::new(b"it's \xff\n$(x)".to_vec()).into())],
-            functions: vec!["f".into()],
+            functions: ["f".into()].into(),
             ..Sh::new("f \"$v\"; exit 3")
         };
     }

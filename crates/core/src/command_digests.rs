@@ -22,7 +22,7 @@ pub fn plan_digest(plan: &Plan) -> String {
 /// The digest of everything that a gate allows: the checks of its stage, its steps, and the functions that they call.
 pub fn stage_digest(plan: &Plan, stage: &Stage) -> String {
     let mut called = HashSet::new();
-    stage.for_commands(|c| called.extend(&c.functions));
+    stage.for_commands(|c| called.extend(&*c.functions));
     let functions = Vec::from_iter(plan.functions.iter().filter(|(name, _)| called.contains(name)));
     digest::json(&(&plan.env, functions, &stage.when, &stage.done, &stage.when_on, &stage.steps))
 }

@@ -117,7 +117,7 @@ fn sections<'p>(plan: &Plan, stages: impl IntoIterator<Item = &'p Stage>) -> Vec
     all.extend(plan.env.iter().map(|(name, value)| (format!("env {name}"), lines(value.to_display()))));
     let mut called = BTreeSet::new();
     for stage in stages {
-        stage.for_commands(|command| called.extend(&command.functions));
+        stage.for_commands(|command| called.extend(&*command.functions));
         let conditions = stage.preconditions().flat_map(|(look, ..)| command_lines(&look.command));
         all.push((format!("conditions of {}", stage.id), conditions.collect()));
         for step in &stage.steps {

@@ -81,7 +81,7 @@ fn steps() -> Vec<Step> {
             ("raw".into(), Value(vec![0xff, 0xfe]).into()),
         ],
         wants: vec![RuntimeVar { var: "before".into(), key: "before".into(), from: "this step's own look".into() }],
-        functions: vec!["say".into()],
+        functions: ["say".into()].into(),
         text: Value::from("say \"$host\" && printf '%s' \"$raw\"\n"),
         stdin: Some(Stdin(vec![
             StdinPart::Text(Value::from("password: ")),

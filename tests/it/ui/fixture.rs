@@ -285,7 +285,7 @@ pub fn plan() -> Plan {
         c.undo = Undo::Run(ShellCommand { wants: vec![before], ..ShellCommand::new("setif \"$before\"") });
         c.done = Some(Look {
             command: ShellCommand {
-                functions: vec!["lsif".into()],
+                functions: ["lsif".into()].into(),
                 ..c.done.as_ref().expect("set above").command.clone()
             },
             ..look("")

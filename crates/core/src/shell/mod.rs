@@ -198,8 +198,8 @@ pub struct ShellCommand {
     pub wants: Vec<RuntimeVar>,
     /// Names of all functions that the text needs, in order of definition. Texts of the catalogue use its library, scripts use the
     /// playbook's `[functions]`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub functions: Vec<String>,
+    #[serde(default, skip_serializing_if = "<[String]>::is_empty")]
+    pub functions: Arc<[String]>,
     /// The text. It contains values only as quoted literals.
     pub text: Value,
     /// Standard input. Secrets are passed only here.

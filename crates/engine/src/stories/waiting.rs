@@ -14,7 +14,7 @@ const HANGS: (i32, &str) = (-1, "");
 /// Its check is `is unit` before the change, and `is unityes` if the engine says that the unit was started.
 fn start(function: &str) -> Step {
     let mut done = look("catalog is unit$_ran");
-    done.command.functions.push(function.into());
+    done.command.functions = [function.into()].into();
     change("unit", "a").kind("service-start").edit(|change| change.done = Some(done))
 }
 

@@ -164,7 +164,7 @@ fn braced<'t>(text: &'t str, scan: &scan::ShellScan) -> impl Iterator<Item = (us
 pub(super) fn catalogue_command(text: Value, wants: &[RuntimeVar], scope: &Scope) -> ShellCommand {
     let lossy = text.to_display();
     let seen = scan::scan(&lossy);
-    let functions = scope.world.functions.library.called(&seen.words).iter().map(|f| f.name.to_string()).collect();
+    let functions = scope.world.functions.of_catalogue(&lossy, &seen.words);
     let mut wants: Vec<RuntimeVar> = wants.iter().filter(|w| seen.used.contains(&w.var.as_str())).cloned().collect();
     if seen.used.contains(&BEFORE_VAR) {
         wants.push(RuntimeVar { var: BEFORE_VAR.into(), key: BEFORE_VAR.into(), from: String::new() });
@@ -242,7 +242,7 @@ fn compile_look(def: &Located<LookDef>, scope: &Scope, pb: &Playbook) -> Compile
             let (mut command, scripts) = script(&output.sh, &def.span, scope, pb)?;
             let more: Vec<_> = comparison.wants.into_iter().filter(|want| !command.wants.contains(want)).collect();
             command.wants.extend(more);
-            command.functions.splice(0..0, comparison.functions);
+            command.functions = [comparison.functions, command.functions.clone()].concat().into();
             (command.text, command.user) = (text, user(def.user.as_ref(), scope)?);
             // It counts as a script: hawiz knows no more about what it asks than about any other.
             Ok((Look { command, not: def.not, reading: ExitMeaning::Script, kind: "sh".into() }, scripts))

@@ -32,7 +32,7 @@ struct PlaybookFunction {
 /// What a script needs, together with the functions that it calls.
 #[derive(Debug)]
 pub struct ScriptNeeds {
-    pub functions: Vec<String>,
+    pub functions: Arc<[String]>,
     /// In the order of their first use.
     pub names: Vec<UsedName>,
 }
@@ -51,6 +51,8 @@ pub struct FunctionTable {
     by_name: BTreeMap<String, usize>,
     /// By the text of a script, which is compiled once for each of its nodes.
     needs: RefCell<HashMap<String, Rc<ScriptNeeds>>>,
+    /// The same for the texts of the catalogue.
+    catalogue: RefCell<HashMap<String, Arc<[String]>>>,
 }
 
 impl FunctionTable {
@@ -73,7 +75,7 @@ impl FunctionTable {
         // One library for all plans, so that each of its functions is scanned at most once.
         static LIBRARY: OnceLock<Arc<Library>> = OnceLock::new();
         let library = Arc::clone(LIBRARY.get_or_init(|| Arc::new(Library::read())));
-        FunctionTable { library, own, by_name, needs: RefCell::default() }
+        FunctionTable { library, own, by_name, needs: RefCell::default(), catalogue: RefCell::default() }
     }
 
     pub fn needs(&self, text: &str, script: &scan::ShellScan) -> Rc<ScriptNeeds> {
@@ -96,6 +98,12 @@ impl FunctionTable {
         let needs = Rc::new(ScriptNeeds { functions, names: used.map(described).collect() });
         self.needs.borrow_mut().insert(text.into(), Rc::clone(&needs));
         needs
+    }
+
+    /// The names of the functions that a text of the catalogue needs. The commands of all nodes share the list.
+    pub fn of_catalogue(&self, text: &str, words: &[&str]) -> Arc<[String]> {
+        let names = || self.library.called(words).iter().map(|f| f.name.to_string()).collect();
+        Arc::clone(self.catalogue.borrow_mut().entry(text.into()).or_insert_with(names))
     }
 
     /// Returns the playbook's functions that a script with these words needs, in order of definition.

@@ -193,6 +193,6 @@ fn with_folders(scripts: &Scripts, text: &str) -> ShellCommand {
     let parts: [&[u8]; 4] =
         [b"_drill_folders() {\n", &command.text.0, b"\n}\n_folders=$(set -e; _drill_folders)\n", text.as_bytes()];
     command.text = Value(parts.concat());
-    command.functions.push(PRINTER.into());
+    command.functions = command.functions.iter().cloned().chain([PRINTER.into()]).collect();
     command
 }
