@@ -59,3 +59,15 @@ fn a_run_names_it_before_its_question_although_the_environment_was_cleared() {
     let (warning, question) = (log.find("your login uses 192.0.2.7"), log.find(": asked"));
     assert!(ended.status.success() && warning.is_some() && warning < question, "{log}");
 }
+
+#[test]
+fn the_address_of_another_node_on_a_shared_interface_is_not_expected_to_move() {
+    let cluster = pair(BY_MANAGER);
+    let site = cluster.dir.join("hawiz.toml");
+    let text = std::fs::read_to_string(&site).expect("the site file");
+    std::fs::write(site, text.replace("[nodes.b]\n", "[nodes.b]\naddress = '192.0.2.7'\n")).expect("it is writable");
+    add_program(&cluster, "ip", "printf '2: eth0    inet %s/24 scope global eth0\\n' 192.0.2.1 192.0.2.7");
+    let login = [("SSH_CONNECTION", &*login("192.0.2.7"))];
+    let said = words(&cluster.hawiz_with(&["deactivate", "--on", "a", "--dryrun"], &login));
+    assert!(said.contains("DRY RUN") && !said.contains("login"), "{said}");
+}

@@ -63,10 +63,19 @@ impl Work<'_> {
                 BTreeSet::from_iter(used).into_iter().for_each(|address| users.entry(*address).or_default().push(node));
             }
         }
+        // Nodes that share an interface see each other's addresses. Such an address belongs to the node whose `address` it is.
+        let owners = BTreeMap::from_iter(nodes.iter().filter_map(|(node, greeting)| {
+            let own = parse(&site_address(self.plan, node)?)?;
+            greeting.addresses.iter().any(|held| parse(held) == Some(own)).then_some((own, *node))
+        }));
         for (holder, greeting) in nodes.iter().filter(|(node, _)| self.plan.node(node).is_some()) {
             let held = greeting.addresses.iter().filter_map(|address| parse(address)).filter(|it| !it.is_loopback());
             for address in BTreeSet::from_iter(held.chain(greeting.uses.logins.iter().copied())) {
                 let is_login = greeting.uses.logins.contains(&address);
+                let is_moved = || self.plan.addresses.iter().any(|it| parse(&it.to_display()) == Some(address));
+                if owners.get(&address).is_some_and(|owner| owner != holder) && !is_moved() {
+                    continue;
+                }
                 let [jumps, ends] = users.each_ref().map(|users| users.get(&address).map(|nodes| nodes.join(", ")));
                 if !is_login && jumps.is_none() && ends.is_none() {
                     continue;

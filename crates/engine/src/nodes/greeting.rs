@@ -59,7 +59,7 @@ impl Nodes<'_> {
         }
         // The question of a failover fills the screen.
         run.position.early.reminder = found.reminder.filter(|_| run.plan.failover.is_some());
-        found.warnings.into_iter().try_for_each(|text| run.record(Event::Noted { text }))
+        run.with_one_write(|run| found.warnings.into_iter().try_for_each(|text| run.record(Event::Noted { text })))
     }
 
     /// Nodes attested as off are left out unless they answer. A sign of life overrides an
