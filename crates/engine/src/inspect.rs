@@ -114,6 +114,8 @@ pub struct InspectOptions<'a> {
     pub undoes: Option<&'a RunState>,
     /// For each look of [`inspect_quickly`]. One that may take longer is ended then, and refuses nothing.
     pub quick_deadline: Duration,
+    /// Ask of each change whether it is done. Otherwise those after the first pending one count as pending, which decides no refusal.
+    pub previews: bool,
 }
 
 impl Default for InspectOptions<'_> {
@@ -128,6 +130,7 @@ impl Default for InspectOptions<'_> {
             overrides: &[],
             undoes: None,
             quick_deadline: quick::DEADLINE,
+            previews: true,
         }
     }
 }
@@ -177,8 +180,8 @@ impl GuardContext for Inspector<'_> {
     fn has_values(&self, command: &ShellCommand) -> bool {
         command.wants.iter().all(|want| self.plan.value(&self.out.values, &want.key).is_some())
     }
-    fn has_had_turn(&self, _: usize, _: &Step) -> bool {
-        false
+    fn has_had_turn(&self, _: usize, step: &Step) -> bool {
+        self.settled.contains(step.instance.as_str())
     }
     /// Refusals are stored with their reason. The other results are known already.
     fn take_looks(&mut self, requests: Vec<LookRequest>) -> Result<Vec<Option<LookResult>>, Infallible> {
@@ -210,6 +213,10 @@ struct Inspector<'a> {
     /// The looks that are taken now are previews: see [`preview`].
     is_preview: bool,
     was_preview_late: bool,
+    /// See [`InspectOptions::previews`].
+    previews: bool,
+    /// The changes that were found done or needless. No guard refuses these.
+    settled: BTreeSet<&'a str>,
     /// See [`inspect_quickly`].
     is_quick: bool,
     quick_deadline: Duration,
@@ -222,7 +229,7 @@ struct Inspector<'a> {
 
 impl<'a> Inspector<'a> {
     fn new(plan: &'a Plan, client: &'a mut dyn NodeClient, options: InspectOptions<'a>) -> Self {
-        let InspectOptions { values, masker, overrides, undoes, quick_deadline, .. } = options;
+        let InspectOptions { values, masker, overrides, undoes, quick_deadline, previews, .. } = options;
         let (out, early) = (Inspection { values, ..Inspection::default() }, plan.preflight_set());
         let (known, dirty, behind, touched, pending, is_quick, was_cut_short, clock) = Default::default();
         Inspector {
@@ -240,6 +247,8 @@ impl<'a> Inspector<'a> {
             pending,
             is_preview: false,
             was_preview_late: false,
+            previews,
+            settled: BTreeSet::new(),
             is_quick,
             quick_deadline,
             asks_anew: false,
@@ -268,7 +277,7 @@ impl<'a> Inspector<'a> {
     /// Greets nodes and takes the first looks, in parallel. Nodes that cannot be reached are not tried
     /// again.
     fn ask_first(&mut self, nodes: &[String], proofs: bool, on_node: OnNode) {
-        let (plan, questions) = (self.plan, questions(self.plan, nodes, proofs, &self.out.values));
+        let (plan, questions) = (self.plan, questions(self.plan, nodes, (proofs, self.previews), &self.out.values));
         let masker = &self.masker;
         let on_answer = |at: usize, answers: &_| {
             let asked = &questions[at];

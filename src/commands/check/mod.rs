@@ -25,9 +25,8 @@ use hawiz_control::refusals::{node_refusals, of_new_run, refusals};
 use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{Plan, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
-use hawiz_engine::inspect::Inspection;
+use hawiz_engine::inspect::{InspectOptions, Inspection};
 use readiness::Examination;
-use std::collections::BTreeMap;
 use std::path::Path;
 
 /// More checks that are possible only during the run are counted.
@@ -90,9 +89,12 @@ fn examine(common: &GlobalArgs, system: SystemPlan, reading: Reading, is_strict:
         None => reading.prepare(read_only_fleet(common, &loaded)?),
     };
     load::leave_current_folder();
-    let mut inspection = reading.inspect(plan, &mut fleet, plan.activates, BTreeMap::new());
-    inspection.warned.extend(hawiz_core::records::active_node::possible_loss(plan, &inspection.proof));
     let style = Style::stdout(color_mode(common), verbosity(common));
+    // The summary does not show which changes are done.
+    let previews = common.output == Some(OutputArg::Json) || style.verbose > 0;
+    let options = InspectOptions { proofs: plan.activates, previews, ..InspectOptions::default() };
+    let mut inspection = reading.inspect_with(plan, &mut fleet, options);
+    inspection.warned.extend(hawiz_core::records::active_node::possible_loss(plan, &inspection.proof));
     let mut problems = node_refusals(plan, &inspection, &mut nodes(&mut fleet));
     let (conflicts, neighbours) = of_new_run(plan, &inspection, &mut nodes(&mut fleet));
     problems.extend(conflicts);

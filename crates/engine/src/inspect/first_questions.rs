@@ -66,7 +66,7 @@ fn fixed_node(place: &Location) -> Option<&str> {
 pub(super) fn questions(
     plan: &Plan,
     nodes: &[String],
-    with_proofs: bool,
+    (with_proofs, with_previews): (bool, bool),
     values: &BTreeMap<String, Value>,
 ) -> Vec<NodeQuestions> {
     let mut all: Vec<NodeQuestions> =
@@ -107,6 +107,7 @@ pub(super) fn questions(
                 add(place, look, limited(look, step.look_deadline, may_be_preview && !early.has(step)))
             };
             match (&step.when, &step.what) {
+                _ if step.is_change() && may_be_preview && !with_previews => {}
                 (Some(when), _) => add(&step.place, when),
                 (None, StepKind::Check(check)) => check.looks.iter().for_each(|(place, look)| add(place, look)),
                 (None, _) => step.done().into_iter().for_each(|look| add(&step.place, look)),

@@ -101,6 +101,11 @@ impl<'a> Inspector<'a> {
             }
         }
         for step in &stage.steps {
+            if !self.previews && self.dirty && self.touched && step.is_change() && !self.early.has(step) {
+                self.out.would += 1;
+                self.pending.push(step);
+                continue;
+            }
             if self.is_quick && self.is_left_to_the_run(step) {
                 self.out.undecided += 1;
                 continue;
@@ -166,6 +171,7 @@ impl<'a> Inspector<'a> {
                 Some(LookAnswer::Yes) => {}
                 Some(LookAnswer::No) if !self.dirty || self.early.has(step) => {
                     self.out.skipped.insert(step.instance.clone(), NOT_NEEDED.into());
+                    self.settled.insert(&step.instance);
                     return;
                 }
                 Some(LookAnswer::CouldNotLook | LookAnswer::Unsettled) if !self.dirty => {
@@ -187,7 +193,12 @@ impl<'a> Inspector<'a> {
 
     fn change(&mut self, step: &'a Step, done: Option<&Look>, node: &str, title: &str) {
         self.behind = true;
-        match done.and_then(|d| self.look(&step.instance, title, node, d, LookPurpose::Before, step.look_deadline)) {
+        let found =
+            done.and_then(|d| self.look(&step.instance, title, node, d, LookPurpose::Before, step.look_deadline));
+        if found.as_ref().is_some_and(|result| result.answer == LookAnswer::Yes) {
+            self.settled.insert(&step.instance);
+        }
+        match found {
             Some(LookResult { answer: LookAnswer::Yes, .. }) if !self.stays_done(step) => {
                 self.may_be_needed(&[step]);
                 return self.has_nothing_to_do(std::slice::from_ref(step));
