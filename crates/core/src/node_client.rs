@@ -378,6 +378,10 @@ pub trait NodeClient {
     fn look_all_anew(&mut self, asks: &[LookCall]) -> Vec<Result<LookReply, Unreachable>> {
         self.look_all(asks)
     }
+    /// The same for many checks of a run. Those of a node share one client of its server, which ends with them.
+    fn look_all_together(&mut self, asks: &[LookCall]) -> Vec<Result<LookReply, Unreachable>> {
+        self.look_all(asks)
+    }
     /// Asks several nodes in parallel, each for itself, so that a silent node delays no other one. The
     /// answers have the order of the questions.
     fn ask_nodes(&mut self, questions: &[NodeQuestions], on_answer: OnAnswer) -> Vec<NodeAnswers> {

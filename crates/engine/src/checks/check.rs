@@ -112,6 +112,7 @@ pub(crate) fn check_until(
                 format!("`{}` is not true yet: {why}. hawiz waits for up to {}", cx.run.title(step), time_span(limit));
             cx.run.record(Event::Noted { text })?;
         }
+        cx.run.answers.count_wait();
         cx.run.clock.sleep(pause(step, limit, spent, took));
     }
 }

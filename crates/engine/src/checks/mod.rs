@@ -1,5 +1,6 @@
 //! Runs checks, prefetches the next ones, and handles failures.
 
+pub(crate) mod at_once;
 pub(crate) mod check;
 pub(crate) mod failure;
 pub(crate) mod groups;

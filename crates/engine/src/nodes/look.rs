@@ -42,25 +42,25 @@ impl Nodes<'_> {
     /// Takes looks in parallel and records them in order.
     pub(crate) fn look_all(&mut self, run: &mut Run, requests: Vec<LookRequest>) -> EngineResult<Vec<LookResult>> {
         let mut calls = Vec::new();
-        let mut unknown = Vec::new();
+        // `None`: the reply is still to be asked for.
+        let mut known = Vec::new();
         for w in &requests {
-            match run.look_call(w, &|key| run.runtime_value(key)) {
-                Ok(call) => {
-                    calls.push(call);
-                    unknown.push(None);
-                }
-                Err(why) => unknown.push(Some(why)),
-            }
+            known.push(run.look_call(w, &|key| run.runtime_value(key)).map(|call| {
+                let is_check = w.purpose == LookPurpose::Check;
+                let reply = is_check.then(|| run.answers.take_reply(&call, run.clock.now())).flatten();
+                calls.extend(reply.is_none().then_some(call));
+                reply
+            }));
         }
         let mut replies = self.client.look_all(&calls).into_iter();
         run.with_one_write(|run| {
             self.observe_service(run)?;
             let mut all = Vec::new();
-            for (w, unknown) in requests.into_iter().zip(unknown) {
-                let reply = match unknown {
-                    Some(why) => Err(why),
-                    None => {
-                        let reply = replies.next().expect("each call has a reply");
+            for (w, known) in requests.into_iter().zip(known) {
+                let reply = match known {
+                    Err(why) => Err(why),
+                    Ok(reply) => {
+                        let reply = reply.or_else(|| replies.next()).expect("each call has a reply");
                         match &reply {
                             Ok(reply) => {
                                 self.silent.remove(&w.node);

@@ -4,6 +4,7 @@
 //! Invariant: callers do not invalidate the cache. Instead, each lookup states how fresh the entry must be.
 
 use super::reply::NodeResults;
+use hawiz_core::node_client::{LookCall, LookReply, Unreachable};
 use hawiz_core::plan::{Look, LookPurpose};
 use std::time::Duration;
 
@@ -62,9 +63,13 @@ pub(crate) struct StoredAnswer {
     questions: u32,
 }
 
+type Reply = Result<LookReply, Unreachable>;
+
 #[derive(Default)]
 pub(crate) struct Answers {
     all: Vec<StoredAnswer>,
+    /// Those of [`crate::checks::at_once`], each with the time at which it was asked.
+    replies: Vec<(LookCall, Reply, Duration)>,
     changes: u32,
     questions: u32,
 }
@@ -73,6 +78,7 @@ impl Answers {
     /// A change or an undo is about to begin.
     pub(crate) fn count_change(&mut self) {
         self.changes += 1;
+        self.replies.clear();
     }
     /// Whether this invocation has begun a change.
     pub(crate) fn has_changed(&self) -> bool {
@@ -84,6 +90,31 @@ impl Answers {
 
     pub(crate) fn count_question(&mut self) {
         self.questions += 1;
+        self.replies.clear();
+    }
+
+    /// A check waits for something that the later ones may depend on.
+    pub(crate) fn count_wait(&mut self) {
+        self.replies.clear();
+    }
+
+    pub(crate) fn put_replies(&mut self, replies: impl IntoIterator<Item = (LookCall, Reply)>, asked: Duration) {
+        self.replies.extend(replies.into_iter().map(|(call, reply)| (call, reply, asked)));
+    }
+
+    fn find_reply(&self, call: &LookCall, now: Duration) -> Option<usize> {
+        self.replies.iter().position(|(known, _, asked)| {
+            (&known.node, &known.sent) == (&call.node, &call.sent) && now.saturating_sub(*asked) < MAX_ANSWER_AGE
+        })
+    }
+
+    pub(crate) fn has_reply(&self, call: &LookCall, now: Duration) -> bool {
+        self.find_reply(call, now).is_some()
+    }
+
+    /// Each reply is used once, and none after a change, a question or a wait.
+    pub(crate) fn take_reply(&mut self, call: &LookCall, now: Duration) -> Option<Reply> {
+        Some(self.replies.remove(self.find_reply(call, now)?).1)
     }
 
     /// Stores an answer in place of an earlier one about the same subject.

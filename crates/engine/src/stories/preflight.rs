@@ -41,7 +41,28 @@ fn stopped_for_a_while() -> Plan {
     plain(vec![stop, change("y", "a"), start])
 }
 
+/// A planned failover that begins with a check on each node. The first one may wait.
+fn checked_failover() -> Plan {
+    let mut plan = failover();
+    let waits = check("caught up", "b").set(|step| (step.within, step.every) = (secs(5), secs(1)));
+    plan.stages.insert(0, stage("look", Gate::Open, vec![waits, check("fit", "a")]));
+    plan
+}
+
 stories! {
+    the_first_checks_of_a_failover_are_asked_once: checked_failover(), |s| {
+        let mut s = s.no_fact("quiet").fact("a: quiet").fact("caught up").fact("fit");
+        s.runbook();
+        assert_eq!((s.exit(), s.requests("a: is fit").len()), (0, 1));
+        s
+    };
+    an_answer_from_before_a_wait_is_not_used: checked_failover(), |s| {
+        let s = s.no_fact("quiet").fact("a: quiet").looks("is caught up", &[(1, ""), (0, "")]);
+        let mut s = s.looks("is fit", &[(0, ""), (1, "")]);
+        s.runbook();
+        assert_eq!((s.exit(), s.cluster().trace.len()), (4, 0));
+        s
+    };
     a_long_wait_for_a_check_names_its_cause_once: plain(vec![check("x", "a").set(|step| (step.within, step.every) = (secs(60), secs(10)))]), |s| {
         s.runbook();
         assert!(s.has_said("`x?` is not true yet"));

@@ -1,6 +1,6 @@
 //! Walks one stage: its conditions, its steps and its gate.
 
-use crate::checks::{check, look_ahead, skip};
+use crate::checks::{at_once, check, look_ahead, skip};
 use crate::command::finished;
 use crate::data;
 use crate::gates::{early, failover, gate};
@@ -83,7 +83,7 @@ pub(super) fn walk_steps(
             match skip::skip_reason(cx, step)? {
                 Some(outcome) => finished::skip_step(cx, step, outcome)?,
                 None => {
-                    if !cx.run.knows(Subject::Early(step.instance.clone()), Freshness::Any) {
+                    if !cx.run.knows(Subject::Early(step.instance.clone()), Freshness::Any) && !at_once::ask(cx, i) {
                         look_ahead::look_ahead_from(cx, &step.place, i + 1, 0);
                     }
                     check::check(cx, step)?

@@ -61,6 +61,13 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> NodeClient for Fleet<P> {
         self.look_unless_known(calls, vec![None; calls.len()])
     }
 
+    fn look_all_together(&mut self, calls: &[LookCall]) -> Vec<Result<LookReply, Unreachable>> {
+        self.share_clients(calls, true);
+        let replies = self.look_all(calls);
+        self.share_clients(calls, false);
+        replies
+    }
+
     fn lock(&mut self, node: &str, run: &str, marker: &str, holder: &str) -> Result<LockResult, Unreachable> {
         self.session(node)?.lock(run, marker, holder)
     }

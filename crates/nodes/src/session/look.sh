@@ -94,6 +94,11 @@ END
   [ -p "/proc/$$/fd/9" ] && [ "/proc/$$" -ef /proc/self ] && read -r hz_x <&7 && read -r hz_x <&8 &&
     command exec 7<>"/proc/$$/fd/7" 9<>"/proc/$$/fd/9" && hz_shared=1
 } 2>/dev/null
+# The client ends when its pipe is closed.
+hz_unshare() {
+  exec 7<&- 8<&- 9<&-
+  hz_shared= hz_late=
+}
 # Gives the server up if a check of that session waits for it, and so has taken the line of pipe 9.
 hz_give_up() { # pid
   [ -n "${hz_shared-}" ] && { echo late >&9 && read -r hz_x <&9; } 9<>"/proc/$1/fd/9" || return

@@ -32,8 +32,8 @@ pub const CLAIMS: &str = include_str!("claims.sh");
 pub const SUPERVISOR: &str = include_str!("supervisor.sh");
 /// The functions of [`LOOK`] and of [`LOCK`] that are called. `hz_lock` and `hz_start` need [`STEPS`].
 /// All others are in [`CLAIMS`] or need it.
-pub const LOOK_FUNCTIONS: [&str; 8] =
-    ["hz_look", "hz_ahead", "hz_feed", "hz_plain", "hz_share", "hz_give_up", "hz_kill", "hz_syslog"];
+pub const LOOK_FUNCTIONS: [&str; 9] =
+    ["hz_look", "hz_ahead", "hz_feed", "hz_plain", "hz_share", "hz_unshare", "hz_give_up", "hz_kill", "hz_syslog"];
 pub const LOCK_FUNCTIONS: [&str; 7] =
     ["hz_drill", "hz_ours", "hz_unlock", "hz_who", "hz_inscribe", "hz_copy", "hz_plan"];
 

@@ -48,6 +48,17 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
         self
     }
 
+    /// Begins or ends that sharing on the nodes of these calls, with their next request.
+    pub(super) fn share_clients(&mut self, calls: &[LookCall], shares: bool) {
+        let is_asked = |session: &&mut NodeSession| calls.iter().any(|call| call.node == session.connector.node.name);
+        for session in self.sessions.iter_mut().filter(is_asked) {
+            session.shares_client = shares;
+            if let Some(link) = &mut session.link {
+                link.queue_before(if shares { b"hz_share" } else { b"hz_unshare" });
+            }
+        }
+    }
+
     pub(super) fn recall(&self, call: &LookCall) -> Option<LookReply> {
         self.recalled.as_ref()?.get(call)
     }
