@@ -211,6 +211,7 @@ impl PreparedRun {
             always_asks: self.always_asks,
             rollback_after: None,
             own_record: self.own_record.take(),
+            objector: None,
         };
         let (screen, actor) = (Rc::clone(&self.screen), self.actor.clone());
         let notifier = (!receivers.is_empty())

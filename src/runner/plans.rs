@@ -29,6 +29,8 @@ pub(crate) struct RunPlan {
     pub notes: Vec<String>,
     /// Those that the nodes had while the systems were selected.
     pub records: Vec<SystemRecord>,
+    /// Of a drill.
+    pub objector: Option<hawiz_engine::Objector>,
 }
 
 impl From<SystemPlan> for RunPlan {

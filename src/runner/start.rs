@@ -57,6 +57,7 @@ impl RunPlan {
             let is_last = runs.len() + 1 == plans.len();
             runs.push(begin(common, prepared, loaded, &id_of(&loaded.plan, &run), args.comment.clone(), is_last)?);
         }
+        runs[0].options.objector = self.objector.clone();
         for note in &self.notes {
             runs[plans.len() - 1].record_note(note.clone())?;
         }

@@ -86,6 +86,7 @@ pub use undo::consent::activates_again as undo_activates;
 pub use undo::consent::point_of_no_return;
 pub use undo::consent::rollback_gate as undo_gate;
 pub use walk::application::{Coordinator, final_change, has_moved, roll_back_together, run_together};
+pub use walk::drill::{Objections, Objector};
 
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Plan;
@@ -149,6 +150,8 @@ pub struct RunOptions {
     pub rollback_after: Option<Duration>,
     /// The last system record that a run of this control host has written.
     pub own_record: Option<hawiz_core::records::system_record::SystemRecord>,
+    /// For a drill.
+    pub objector: Option<Objector>,
 }
 
 /// As [`RunOptions::rollback_after`]: only a failure leads to the rollback.

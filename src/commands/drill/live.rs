@@ -126,7 +126,8 @@ fn plan_way_back(SystemPlan { files, loaded: there, .. }: &mut SystemPlan) -> Re
 
 /// The drill would leave this node out.
 fn refuse_blocked_return(common: &GlobalArgs, way_in: &LoadedPlan, args: &RunArgs) -> Result<(), Fatal> {
-    let refusals = objections(way_in, &mut readiness::read_only_fleet(common, way_in)?, &args.answer.overrides)?.0;
+    let refusals =
+        objections::refusals(&way_in.plan, &mut readiness::read_only_fleet(common, way_in)?, &args.answer.overrides)?;
     let (Some(why), Some(node)) = (refusals.first(), &way_in.plan.target) else { return Ok(()) };
     let text = format!("the drill could not return {node} with `{}`: {why}", way_in.plan.procedure);
     Err(Fatal::new(Exit::NotReady, text).hint(Hint::command("nothing was changed; see", SuggestedCommand::Status)))
@@ -160,7 +161,7 @@ fn await_readiness(common: &GlobalArgs, back: &LoadedPlan, overrides: &[String])
     let (signals, began) = (install_signals()?, Instant::now());
     let mut fleet = readiness::read_only_fleet(common, back)?;
     let mut is_told = false;
-    while let Some(why) = objections(back, &mut fleet, overrides)?.0.first() {
+    while let Some(why) = objections::refusals(&back.plan, &mut fleet, overrides)?.first() {
         if signals.pending().is_some() || began.elapsed() > CATCH_UP {
             break;
         }

@@ -5,21 +5,23 @@
 mod faults;
 mod live;
 mod members;
+mod objections;
 
 use crate::cli::{AnswerArgs, DrillArgs, FailoverArgs, RunArgs};
 use crate::console::CommandResult;
 use crate::load::{LoadedFiles, LoadedPlan, LoadedSite};
 use crate::runner::answer_flags::{self, parse_overrides};
-use crate::runner::check_results::warnings_of;
 use crate::runner::last_proof::{self, TestKind};
 use crate::runner::login_prompts::LoginPrompter;
 use crate::runner::plans::{Planning, RunPlan, SystemPlan};
 use crate::runner::readiness;
 use crate::runner::roles::Contact;
-use hawiz_core::plan::{LookPurpose, OF_SITE, Plan, Procedure, Reach};
+use hawiz_core::plan::drill::Drill;
+use hawiz_core::plan::{OF_SITE, Plan, Procedure, Reach};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
-use hawiz_engine::inspect::{InspectOptions, inspect_with, service_answer};
+use hawiz_engine::Objector;
+use hawiz_engine::inspect::service_answer;
 use hawiz_nodes::secrets::environment_masker;
 use hawiz_nodes::session::{DEFAULT_STATE_DIR, Fleet, random_hex};
 use hawiz_playbook::planner::drill::{DrillRequest, join};
@@ -49,11 +51,19 @@ pub(super) fn run(site: &mut LoadedSite, drill: &DrillArgs) -> CommandResult {
         );
     }
     let (answers, token, mut drills) = (answer_flags::for_each(&plans, &args.answer)?, random_hex(4), Vec::new());
+    let mut failovers = Vec::new();
     for (SystemPlan { files, loaded, fleet }, answer) in failover.systems.iter_mut().zip(answers) {
-        let mut fleet = fleet.take().map_or_else(|| readiness::read_only_fleet(common, loaded), Ok)?;
-        let request = request(files, loaded, &mut fleet, &answer.overrides, drill)?;
+        let mut checks = objections::Failover {
+            plan: loaded.plan.clone(),
+            site: files.site.clone(),
+            fleet: fleet.take().map_or_else(|| readiness::read_only_fleet(common, loaded), Ok)?,
+            overrides: parse_overrides(&answer.overrides)?,
+        };
+        objections::require_no_lock(&checks.plan, &mut checks.fleet)?;
+        let request = request(loaded, &mut checks.fleet, drill)?;
         let loaded = files.load_drill(DrillRequest { token: token.clone(), is_open: !drills.is_empty(), ..request })?;
-        drills.push(SystemPlan { files: files.clone(), loaded, fleet: Some(fleet) });
+        drills.push(SystemPlan { files: files.clone(), loaded, fleet: None });
+        failovers.push(checks);
     }
     // The systems share one sandbox, so their drills are one plan.
     let mut last = drills.pop().expect("a site has a system");
@@ -64,9 +74,15 @@ pub(super) fn run(site: &mut LoadedSite, drill: &DrillArgs) -> CommandResult {
     // They name checks of the failover.
     args.answer.overrides.clear();
     if args.dryrun {
+        if let Some(Drill::Sandbox(sandbox)) = &mut last.loaded.plan.drill {
+            let found = objections::of_all(&mut failovers);
+            (sandbox.refusals, sandbox.warnings) = (found.refusals, found.warnings);
+        }
+        last.fleet = failovers.pop().map(|failover| failover.fleet);
         return RunPlan::from(last).dry_run(common, &args);
     }
-    let ended = RunPlan::from(last).start(common, &args, TestKind::Drill)?;
+    let objector = Some(Objector::new(move || objections::of_all(&mut failovers)));
+    let ended = RunPlan { objector, ..last.into() }.start(common, &args, TestKind::Drill)?;
     for mut run in ended.systems.into_iter().flatten() {
         failover.systems.iter().for_each(|system| last_proof::record(&system.files, &mut run, TestKind::Drill));
     }
@@ -100,10 +116,8 @@ fn require_table(files: &LoadedFiles) -> Result<(), Fatal> {
 }
 
 fn request<'r>(
-    files: &LoadedFiles,
     failover: &'r LoadedPlan,
     fleet: &mut Fleet<LoginPrompter>,
-    overrides: &[String],
     drill: &DrillArgs,
 ) -> Result<DrillRequest<'r>, Fatal> {
     let plan = &failover.plan;
@@ -111,12 +125,8 @@ fn request<'r>(
     let standby = standby.ok_or_else(|| {
         Fatal::new(Exit::Usage, "hawiz cannot tell which standby to test").hint("name it with --to NODE")
     })?;
-    let (refusals, mut warnings) = objections(failover, fleet, overrides)?;
-    warnings.retain(|warning| !files.site.accepts_warning(warning));
     Ok(DrillRequest {
         failover: plan,
-        refusals,
-        warnings,
         admits_nodes: admits_nodes(plan, fleet),
         own_address: standby.address.as_deref().and_then(own_address),
         state: standby.state.clone().unwrap_or(DEFAULT_STATE_DIR.into()),
@@ -124,34 +134,6 @@ fn request<'r>(
         limit: drill.limit,
         is_open: false,
     })
-}
-
-/// Why this failover would be refused now, and what it would warn of. Fails while another run holds a lock.
-fn objections(
-    failover: &LoadedPlan,
-    fleet: &mut Fleet<LoginPrompter>,
-    overrides: &[String],
-) -> Result<(Vec<String>, Vec<String>), Fatal> {
-    let (plan, overrides) = (&failover.plan, &parse_overrides(overrides)?);
-    let options =
-        InspectOptions { proofs: plan.activates, masker: environment_masker(), overrides, ..Default::default() };
-    let mut inspection = inspect_with(plan, fleet, options);
-    let (holder, unknown) = readiness::lock_holder(plan, &inspection, fleet, None);
-    if let Some(holder) = holder {
-        return Err(Fatal::new(Exit::Locked, holder).hint("begin the drill when that run has ended"));
-    }
-    // That includes a state directory which others can write, and from which root would run the sandbox's program.
-    if !unknown.is_empty() {
-        return Err(Fatal::new(Exit::NotReady, unknown.join("; ")));
-    }
-    let nodes = &mut readiness::nodes(fleet);
-    let mut refusals = hawiz_control::refusals::node_refusals(plan, &inspection, nodes);
-    refusals.extend(hawiz_control::refusals::older_source(plan, &inspection, nodes));
-    crate::runner::data::forecast(None, (plan, &Default::default()), (overrides, false), &mut inspection, nodes);
-    refusals.extend(hawiz_control::refusals::refusals(plan, &inspection));
-    let printed = inspection.looks.iter().filter(|look| look.purpose == LookPurpose::Check);
-    let printed = printed.flat_map(|look| look.warnings().map(String::from));
-    Ok((refusals, printed.chain(warnings_of(&inspection.comparisons)).collect()))
 }
 
 /// Whether no firewall keeps the other nodes from the service.

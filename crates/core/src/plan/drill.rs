@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The ids of the stages that make the sandbox and that check the service in it. The activation is between them.
 pub const SANDBOX_STAGE: &str = "drill/sandbox";
+pub const COPY_STEP: &str = "drill/sandbox/copy";
 pub const SERVICE_STAGE: &str = "drill/service";
 /// The exit codes of a command whose sandbox was ended: by its watchdog, and for another command of hawiz.
 pub const GONE: i32 = 198;
@@ -26,7 +27,7 @@ pub enum Drill {
 pub struct SandboxDrill {
     /// The steps of a failover that the drill leaves out, each with the reason.
     pub not_exercised: Vec<(String, String)>,
-    /// Why a planned failover would be refused now, by its checks on the real nodes.
+    /// Why a planned failover would be refused now, by its checks on the real nodes. Only a dry run knows it beforehand.
     pub refusals: Vec<String>,
     /// What those checks warn of.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

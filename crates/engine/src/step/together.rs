@@ -18,6 +18,7 @@ use crate::run::questions::GateState;
 use crate::run::reply::LookResult;
 use crate::{Context, EngineResult, Halt};
 use hawiz_core::node_client::{StartResult, StepStart};
+use hawiz_core::plan::drill::COPY_STEP;
 use hawiz_core::plan::{Change, Look, LookAnswer, LookPurpose, Step, StepKind};
 use hawiz_core::records::claim::Claim;
 use hawiz_core::shell::{Stdin, StdinPart};
@@ -223,7 +224,8 @@ pub(super) fn can_start(cx: &Context, step: &Step, change: &Change, node: &str) 
     let reads_others = |part: &StdinPart| matches!(part, StdinPart::Output { .. });
     let is_answered = |purpose| cx.run.knows(Subject::BeforeTurn(step.instance.clone(), purpose), Freshness::Any);
     cx.run.position.gate == GateState::Passed
-        && cx.nodes.locks.requested.contains(node)
+        // A drill takes no lock.
+        && (cx.nodes.locks.requested.contains(node) || step.id == COPY_STEP && cx.run.plan.sandbox().is_some())
         && cx.run.state.steps.get(&step.instance).is_none_or(|s| s.intents.is_empty() && s.outcome.is_none())
         && !cx.run.position.skipped.contains(&step.instance)
         && ![LookPurpose::When, LookPurpose::Before].into_iter().any(is_answered)

@@ -3,25 +3,64 @@
 //! Invariant: the sandbox is removed however the drill ends. A failed drill has therefore changed nothing, and ends as
 //! *not ready*.
 
-use super::steps::walk_stage;
+use super::steps::{open_stage, walk_steps};
 use crate::recheck::final_checks;
 use crate::report::finish::steps_skipped;
+use crate::step::together;
 use crate::undo::temporary;
 use crate::{Context, EngineResult, Halt, RunResult};
-use hawiz_core::plan::drill::{SANDBOX_STAGE, SERVICE_STAGE, SandboxDrill};
+use hawiz_core::plan::drill::{COPY_STEP, SANDBOX_STAGE, SERVICE_STAGE, SandboxDrill};
 use hawiz_core::plan::{LookPurpose, OF_SITE, Step, StepKind};
 use hawiz_core::problem::Exit;
 use hawiz_core::records::event::{Event, Outcome, Verdict};
 use hawiz_core::records::next_step::NextStep;
 use hawiz_core::suggestion::SuggestedCommand;
+use std::cell::RefCell;
+use std::rc::Rc;
 use std::time::Duration;
 
 /// As in a failover, the service must last this long.
 const HOLD: Duration = Duration::from_secs(1);
 
+/// Why a planned failover would be refused now, and what it would warn of.
+#[derive(Debug, Default)]
+pub struct Objections {
+    pub refusals: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+/// Runs the checks of that failover on the real nodes.
+#[derive(Clone)]
+pub struct Objector(Rc<RefCell<dyn FnMut() -> Objections>>);
+
+impl Objector {
+    pub fn new(check: impl FnMut() -> Objections + 'static) -> Objector {
+        Objector(Rc::new(RefCell::new(check)))
+    }
+}
+
+impl std::fmt::Debug for Objector {
+    fn fmt(&self, f: &mut std::fmt::Formatter) -> std::fmt::Result {
+        f.write_str("Objector")
+    }
+}
+
+fn objections(cx: &Context) -> Objections {
+    cx.run.options.objector.as_ref().map(|objector| objector.0.borrow_mut()()).unwrap_or_default()
+}
+
 pub(super) fn run_drill(cx: &mut Context, drill: &SandboxDrill) -> RunResult {
-    let walked = walk(cx).map_err(|halt| ended_from_outside(cx).unwrap_or(halt));
+    let mut beside_copy = None;
+    let walked = walk(cx, &mut beside_copy).map_err(|halt| ended_from_outside(cx).unwrap_or(halt));
     temporary::undo_temporary_changes(cx, None);
+    let has_verdict = cx.run.pending().is_none()
+        && !matches!(walked, Err(Halt::Dry | Halt::Undo | Halt::Stopped(_) | Halt::Locked(_) | Halt::Taken(_)));
+    // The copy itself may have caused a refusal: it takes room, and it may hold up the standby.
+    let found = match beside_copy {
+        Some(found) if found.refusals.is_empty() => found,
+        _ if has_verdict => objections(cx),
+        _ => Objections::default(),
+    };
     let (has_answered, doubt) = service_result(cx);
     let has_failed = |step: &&Step| {
         matches!(cx.run.state.outcome(&step.instance), Some(Outcome::Failed(_) | Outcome::LeftOut(_)))
@@ -35,8 +74,8 @@ pub(super) fn run_drill(cx: &mut Context, drill: &SandboxDrill) -> RunResult {
         Ok(took) => format!("in a sandbox it was active after {:.1} s", took.as_secs_f64()),
         Err(_) => "the drill did not finish".into(),
     };
-    let refusal = (!drill.refusals.is_empty()).then(|| {
-        format!("a planned failover would be refused: {}", cx.run.secrets.mask_text(&drill.refusals.join("; ")))
+    let refusal = (!found.refusals.is_empty()).then(|| {
+        format!("a planned failover would be refused: {}", cx.run.secrets.mask_text(&found.refusals.join("; ")))
     });
     let (mut verdict, mut exit, why) = match walked {
         Ok(_) if refusal.is_some() => (Verdict::NotReady, Exit::NotReady, refusal.clone()),
@@ -66,7 +105,7 @@ pub(super) fn run_drill(cx: &mut Context, drill: &SandboxDrill) -> RunResult {
         next.push(NextStep::command("to remove the sandbox", SuggestedCommand::Settle));
     }
     next.extend(
-        drill.warnings.iter().map(|text| NextStep::Note(format!("warning: {}", cx.run.secrets.mask_text(text)))),
+        found.warnings.iter().map(|text| NextStep::Note(format!("warning: {}", cx.run.secrets.mask_text(text)))),
     );
     // After a failure the list would push its cause off the screen.
     let is_done = matches!(verdict, Verdict::Completed | Verdict::Degraded);
@@ -99,12 +138,19 @@ pub(super) fn run_drill(cx: &mut Context, drill: &SandboxDrill) -> RunResult {
 }
 
 /// Returns the time from the first step of the activation to the answer of the service.
-fn walk(cx: &mut Context) -> EngineResult<Duration> {
+fn walk(cx: &mut Context, beside_copy: &mut Option<Objections>) -> EngineResult<Duration> {
     cx.nodes.greet_all(cx.run)?;
     let (mut began, mut ended) = (Duration::ZERO, Duration::ZERO);
     let stages = &cx.run.plan.stages;
+    let copy = cx.run.plan.steps().position(|step| step.id == COPY_STEP);
     for (number, stage) in stages.iter().enumerate() {
-        walk_stage(cx, number)?;
+        if let Some(mut open) = open_stage(cx, number)?
+            && !walk_steps(cx, number, &mut open, usize::MAX, copy)?
+        {
+            *beside_copy = Some(objections(cx));
+            together::finish_started(cx, false)?;
+            walk_steps(cx, number, &mut open, usize::MAX, None)?;
+        }
         if stage.id == SANDBOX_STAGE {
             began = cx.run.clock.now();
         } else if number + 1 < stages.len() {

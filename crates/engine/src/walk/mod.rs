@@ -1,6 +1,6 @@
 //! Takes a plan from its first stage to its last.
 
 pub(crate) mod application;
-mod drill;
+pub(crate) mod drill;
 pub(crate) mod stages;
 mod steps;

@@ -22,8 +22,6 @@ pub fn join(mut plans: Vec<Plan>) -> Plan {
         let system = plan.system_name().to_string();
         let named = |text: &String| format!("{system}: {text}");
         if let Some(own) = plan.sandbox() {
-            sandbox.refusals.extend(own.refusals.iter().map(named));
-            sandbox.warnings.extend(own.warnings.iter().map(named));
             sandbox.not_exercised.retain(|known| !own.not_exercised.contains(known));
             sandbox.not_exercised.extend(own.not_exercised.iter().cloned());
         }

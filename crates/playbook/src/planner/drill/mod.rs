@@ -34,9 +34,6 @@ use std::time::Duration;
 pub struct DrillRequest<'r> {
     /// The planned failover that it stands for.
     pub failover: &'r Plan,
-    /// Why that would be refused now.
-    pub refusals: Vec<String>,
-    pub warnings: Vec<String>,
     /// Whether the other nodes get an answer from the service now. If not, a firewall admits only clients.
     pub admits_nodes: bool,
     /// The address with which this machine reaches the standby.
@@ -68,7 +65,7 @@ pub fn make_plan(
     let not_exercised = selection.not_exercised(drill.failover);
     let mut plan = Plan {
         procedure: Procedure::Drill,
-        drill: Some(Drill::Sandbox(SandboxDrill { not_exercised, refusals: drill.refusals, warnings: drill.warnings })),
+        drill: Some(Drill::Sandbox(SandboxDrill { not_exercised, ..SandboxDrill::default() })),
         // The sandbox is no second active node, because nobody reaches it.
         exclusive: false,
         activates: false,
@@ -101,7 +98,7 @@ fn finish(plan: &mut Plan) {
 fn drop_unused(plan: &mut Plan) {
     let (mut functions, mut secrets) = (HashSet::new(), HashSet::new());
     plan.each_command(|command| {
-        functions.extend(command.functions.clone());
+        functions.extend(command.functions.iter().cloned());
         for part in command.stdin.iter().flat_map(|stdin| &stdin.0) {
             if let StdinPart::Secret(name) = part {
                 secrets.insert(name.clone());
