@@ -57,7 +57,7 @@ _guard_watch_settings() {
 # _guard_is_watching: whether it does so as the site file says.
 _guard_is_watching() {
   [ "$(cat "/etc/hawiz/watch/$(_guard_name)" 2>/dev/null)" = "$(_guard_watch_settings)" ] || return 1
-  [ "$guard_every" -le 0 ] || systemctl -q is-active "hawiz-watch-$(_guard_name).service" || return 1
+  [ "$guard_every" -le 0 ] || _host_unit_runs "hawiz-watch-$(_guard_name).service" || return 1
 }
 
 # _guard_needs_no_watch_change: the same, and true for a node without systemd. Prints the present settings.

@@ -23,7 +23,7 @@ _guard_is_pulled_in() {
 }
 
 # _guard_block_file UNIT: prints the path of the drop-in that keeps it down without hawiz.
-_guard_block_file() { echo "/etc/systemd/system/$(systemctl show -p Id "$1" | cut -d = -f 2).d/standby.conf"; }
+_guard_block_file() { echo "/etc/systemd/system/$(_host_unit "$1" Id).d/standby.conf"; }
 
 # _guard_block UNIT: writes that drop-in.
 _guard_block() {

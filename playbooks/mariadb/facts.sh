@@ -112,7 +112,7 @@ _my_start_faults() {
   my_said=$(_my_options 2>/dev/null) || return 0
   my_who=$(stat -c %U "$(_my_raw "select @@pid_file")" 2>/dev/null) || return 0
   # The unit may give the server more groups than its user has.
-  if _my_has_unit && systemctl show -p SupplementaryGroups "$my_unit" | grep -q '=.'; then return 0; fi
+  if _my_has_unit && [ -n "$(_host_unit "$my_unit" SupplementaryGroups)" ]; then return 0; fi
   if [ "$(id -un)" = "$my_who" ]; then set --; else set -- runuser -u "$my_who" --; fi
   "$@" true 2>/dev/null || return 0
   for my_one in ssl_cert ssl_key ssl_ca init_file; do

@@ -21,8 +21,8 @@ _my_has_unit() { [ -n "$my_unit" ] && [ -d /run/systemd/system ]; }
 _my_has_no_socket_unit() {
   _my_has_unit || return 0
   my_sockets=
-  for my_one in $(systemctl show --value -p TriggeredBy "$my_unit"); do
-    case $my_one in *.socket) if systemctl -q is-active "$my_one"; then my_sockets="$my_sockets $my_one"; fi ;; esac
+  for my_one in $(_host_unit "$my_unit" TriggeredBy); do
+    case $my_one in *.socket) if _host_unit_runs "$my_one"; then my_sockets="$my_sockets $my_one"; fi ;; esac
   done
   [ -n "$my_sockets" ] || return 0
   echo "MariaDB on $node uses socket activation, so hawiz cannot stop it or tell that it is down. Run there: systemctl disable --now$my_sockets"
@@ -49,7 +49,7 @@ _my_process() {
 _my_is_held_by_guard() {
   case $(systemctl show -p SubState -p ExecStartPre "$my_unit" | sort) in
     */etc/hawiz/guard/*" before-start "*SubState=auto-restart*) ;;
-    *) grep -qszx before-start "/proc/$(systemctl show --value -p ControlPID "$my_unit")/cmdline" ;;
+    *) grep -qszx before-start "/proc/$(_host_unit "$my_unit" ControlPID)/cmdline" ;;
   esac
 }
 

@@ -2,7 +2,7 @@
 
 # _ms_find_server: sets ms_server and ms_file_options as the unit has them, ms_options, and the variables of mysql-family/aside.sh.
 _ms_find_server() {
-  ms_said=$(systemctl show --value -p ExecStart "$(_rp_unit)" | sed -n '1 s/.* argv\[\]=\([^;]*\) ;.*/\1/p') || return
+  ms_said=$(_host_units ExecStart "$(_rp_unit)" | sed -n '1 s/.* argv\[\]=\([^;]*\) ;.*/\1/p') || return
   ms_server=${ms_said%% *} ms_file_options=$(printf '%s\n' "$ms_said" | tr ' ' '\n' | grep '^--defaults-' || :)
   case $ms_server in */mysqld) ;; *) ms_server=$(PATH=$PATH:/usr/sbin:/usr/libexec command -v mysqld) || _ms_refuse "$node lacks the program mysqld" || return ;; esac
   ms_options=$(_ms_server --verbose --help 2>/dev/null | sed '1,/^-----/d')
@@ -48,7 +48,7 @@ _rp_copy_to_stopped() {
 
 # _ms_receive_copy STATEMENT ADDRESS: in a subshell.
 _ms_receive_copy() {
-  ms_owner=$(systemctl show --value -p User "$(_rp_unit)") && ms_owner=${ms_owner:-mysql} ms_persisted=$aside_data/mysqld-auto.cnf
+  ms_owner=$(_host_unit "$(_rp_unit)" User) && ms_owner=${ms_owner:-mysql} ms_persisted=$aside_data/mysqld-auto.cnf
   chown "$ms_owner" "$ms_work" && _aside_make_folders "$ms_owner" || return
   set -- "$1" "$2" "--user=$ms_owner" "--datadir=$aside_data" "--log-error=$ms_work/log"
   _ms_server "$3" "$4" "$5" --initialize-insecure --skip-read-only --skip-super-read-only >/dev/null && _aside_each _aside_copy_configuration || return

@@ -22,8 +22,9 @@ _node_is_filtered() {
 
 # _node_rejections: prints the counts of ICMP messages "destination unreachable" that have arrived.
 _node_rejections() {
-  cat /proc/net/snmp /proc/net/snmp6 2>/dev/null |
-    awk '$1 == "Icmp6InDestUnreachs" { print $2 } $1 == "Icmp:" && n++ { print $at } { for (i = 1; i <= NF; i++) if ($i == "InDestUnreachs") at = i }'
+  set -- /proc/net/snmp*
+  awk '$1 == "Icmp6InDestUnreachs" { print $2 } $1 == "Icmp:" && n++ { print $at }
+    { for (i = 1; i <= NF; i++) if ($i == "InDestUnreachs") at = i }' "$@" 2>/dev/null || :
 }
 
 # _node_ssh_port: prints the word of `_node_ports` for the logins of the boot guards.

@@ -57,6 +57,9 @@ _node_has_reserve() {
   [ -s /var/lib/hawiz/reserve/41 ] && [ "$(stat -L -c %d "$1")" = "$(stat -c %d /var/lib/hawiz/reserve)" ]
 }
 
+# _node_x509 ARGUMENT...: reads a certificate. OpenSSL would first load all authorities of the system, which takes ten times as long.
+_node_x509() { SSL_CERT_FILE=/dev/null openssl x509 "$@"; }
+
 # _node_certificate_fact FILE: prints what clients verify in it.
 _node_certificate_fact() {
   _node_certificate_names "$1"
@@ -65,7 +68,7 @@ _node_certificate_fact() {
 
 # _node_certificate_names FILE: prints its domain names, if it has others than the nodes', and its issuer's organisation.
 _node_certificate_names() {
-  openssl x509 -noout -text -nameopt multiline -in "$1" 2>/dev/null | cert_own="$all_address $(uname -n)" awk '
+  _node_x509 -noout -text -nameopt multiline -in "$1" 2>/dev/null | cert_own="$all_address $(uname -n)" awk '
     BEGIN { for (i = split(ENVIRON["cert_own"], words, /[ \n]+/); i; i--) own[words[i]] }
     function add(name,  host) { host = name; sub(/[.].*/, "", host); if (name ~ /[.]/ && !(name in own || host in own)) print "name " name }
     $1 == "Issuer:" || $1 == "Subject:" { part = $1 }
@@ -78,7 +81,7 @@ _node_certificate_names() {
 
 # _node_certificate_expiry FILE: prints a warning if it has expired, or does so within two weeks and within a fifth of its lifetime.
 _node_certificate_expiry() {
-  cert_dates=$(openssl x509 -noout -startdate -enddate -in "$1" 2>/dev/null | cut -d = -f 2 | date -f - +%s 2>/dev/null) || return 0
+  cert_dates=$(_node_x509 -noout -startdate -enddate -in "$1" 2>/dev/null | cut -d = -f 2 | date -f - +%s 2>/dev/null) || return 0
   # shellcheck disable=SC2046,SC2086
   set -- "$1" $cert_dates $(date +%s)
   [ $# = 4 ] && [ $(($3 - $4)) -lt 1209600 ] && [ $(($3 - $4)) -lt $((($3 - $2) / 5)) ] || return 0

@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Finds a process that has the port or the data of a service, and that a stop of its units does not end: one that was started by hand
 # or by a package's script, or that has outlived its unit. A name alone proves nothing.
 #
@@ -33,8 +34,7 @@ _node_names_no_process() {
   surv_found=$(_node_port_holders "$3" "${5-}" && _node_data_writers "$4") || return 126
   while read -r surv_pid surv_kind surv_what; do
     [ "${surv_pid:-1}" != 1 ] || continue
-    surv_group=$(cat "/proc/$surv_pid/cgroup" 2>/dev/null) || continue
-    surv_unit=$(printf '%s\n' "$surv_group" | sed -n 's|.*/\([^/]*[.]service\)\(/.*\)\{0,1\}$|\1|p' | tail -n 1)
+    _node_find_unit "$surv_pid" 2>/dev/null || continue
     case $1 in *" ${surv_unit:-/} "*) continue ;; esac
     # conmon holds the ports of its container.
     case $surv_group in *libpod-conmon*) continue ;; esac
@@ -48,6 +48,16 @@ _node_names_no_process() {
 $surv_found
 END
   [ "$(id -u)" = 0 ] || _node_skip "only root sees the files and ports of all processes"
+}
+
+# _node_find_unit PID: sets surv_group to its cgroups, and surv_unit to the innermost service among them. Fails if it has ended.
+_node_find_unit() {
+  local line
+  surv_group='' surv_unit=''
+  while IFS= read -r line; do
+    surv_group="$surv_group $line" line=$line/
+    case $line in *.service/*) line=${line%.service/*} surv_unit=${line##*/}.service ;; esac
+  done <"/proc/$1/cgroup"
 }
 
 # _node_port_holders PORTS ADDRESSES: prints `PID port TEXT`. Another instance may have the same port at another address.
@@ -68,7 +78,14 @@ _node_port_holders() {
 }
 
 # _node_addresses_of HOST...: prints their IP addresses in one line.
-_node_addresses_of() { for surv_host; do echo "$surv_host"; timeout 3 getent ahosts "$surv_host" || :; done | awk '{ printf "%s ", $1 }'; }
+_node_addresses_of() {
+  local host
+  for host; do
+    printf '%s ' "$host"
+    # Only IPv6 addresses have several spellings.
+    case $host in *[!0-9.]*) timeout 3 getent ahosts "$host" | awk '{ printf "%s ", $1 }' ;; esac
+  done
+}
 
 # _node_data_writers FOLDERS: prints `PID data TEXT` for each file that is open for writing. Logs, locks and an editor's files are no data,
 # unless surv_any_file is set.
@@ -109,7 +126,7 @@ _node_is_of_copier() {
 _node_is_other_server() {
   [ -n "$2" ] && surv_shown=$(systemctl show -p Transient,ActiveState,MainPID -- "$2") || return 1
   case $surv_shown in *Transient=yes* | *ActiveState=inactive* | *ActiveState=failed*) return 1 ;; esac
-  for surv_program in $([ -z "$3" ] || systemctl show -p ExecStart -- $3 | sed -n 's/^ExecStart={ path=\([^ ]*\) .*/\1/p'); do
+  for surv_program in $([ -z "$3" ] || _host_units ExecStart $3 | sed -n 's/^{ path=\([^ ]*\) .*/\1/p'); do
     [ ! "/proc/$1/exe" -ef "$surv_program" ] || return 1
   done
   surv_main=$(printf '%s\n' "$surv_shown" | sed -n 's/^MainPID=//p')

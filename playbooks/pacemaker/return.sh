@@ -24,7 +24,7 @@ _pm_corosync_units() {
 # _pm_corosync_runs: whether all of them do.
 _pm_corosync_runs() {
   local unit
-  for unit in $(_pm_corosync_units); do systemctl -q is-active "$unit" || { echo "$unit does not run"; return 1; }; done
+  for unit in $(_pm_corosync_units); do _host_unit_runs "$unit" || { echo "$unit does not run"; return 1; }; done
 }
 
 # _pm_activity: prints `runs` if this node has a member of the group, and `idle` if it is known to have none.

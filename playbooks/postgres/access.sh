@@ -250,7 +250,7 @@ _pg_guard_is_free() {
     if [ "$pg_other" = "${1%.service}" ] || [ "$(_guard_passes "$pg_other")" != "/run/hawiz-$pg_name" ]; then continue; fi
     [ -e "$(sed -n "s/^data='\(.*\)'$/\1/p" "/etc/hawiz/guard/$pg_name")/PG_VERSION" ] || continue
     # A major upgrade leaves the former cluster stopped, and its version is all that differs in the name of its unit.
-    if [ "$(_pg_without_version "$pg_other")" = "$(_pg_without_version "${1%.service}")" ] && ! systemctl -q is-active "$pg_other"; then
+    if [ "$(_pg_without_version "$pg_other")" = "$(_pg_without_version "${1%.service}")" ] && ! _host_unit_runs "$pg_other"; then
       ! systemctl -q is-enabled "$pg_other" 2>/dev/null && continue
       echo "$pg_other still starts at boot, and the boot guard would judge it by the data of the new cluster. Disable it, or drop that cluster" >&2
       return 1

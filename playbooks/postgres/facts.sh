@@ -144,7 +144,7 @@ _pg_tls_faults() {
   '' | 0:*[04]0 | "$(stat -Lc %u "$pg_data")":*00) ;;
   *) echo "$pg_file must belong to $(_pg_owner) with mode 600, or to root with mode 640" ;;
   esac
-  pg_x=$(openssl x509 -noout -pubkey -in "${pg_certificate-}") &&
+  pg_x=$(_node_x509 -noout -pubkey -in "${pg_certificate-}") &&
     pg_public=$(openssl pkey -pubout -passin pass: -in "$pg_file") || return 0
   [ "$pg_x" = "$pg_public" ] || echo "$pg_file is not the key of $pg_certificate"
 }

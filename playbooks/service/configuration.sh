@@ -113,7 +113,7 @@ _sv_hosted_folders() {
 # shellcheck disable=SC2086 # Units.
 _sv_named_in_files() {
   local sv_working
-  sv_working=$([ -z "$units" ] || systemctl show --value -p WorkingDirectory $units 2>/dev/null || :)
+  sv_working=$(_host_units WorkingDirectory $units 2>/dev/null || :)
   export sv_working
   _sv_read_settings '
     function found(name) { sub(/\/+$/, "", name); if (name ~ /^localhost:|^\/(var\/www|srv|opt)\/.|[.](pem|crt|cer|cert|key|sock)$/) print name }
@@ -166,9 +166,9 @@ _sv_certificate_facts() {
 # its key among FILES, unless it was made for this node.
 _sv_pinned_certificate_facts() {
   printf '%s\n' "$sv_all" | grep -qxF "named:$1" || return 0
-  sv_text=$(openssl x509 -in "$1" -noout -subject -issuer 2>/dev/null | cut -d = -f 2- | uniq -d)
+  sv_text=$(_node_x509 -in "$1" -noout -subject -issuer 2>/dev/null | cut -d = -f 2- | uniq -d)
   if [ -z "$sv_text" ] || printf '%s\n' "$sv_text" | grep -qwF -e localhost -e "$(uname -n | cut -d . -f 1)"; then return 0; fi
-  sv_key=$(openssl x509 -in "$1" -noout -pubkey)
+  sv_key=$(_node_x509 -in "$1" -noout -pubkey)
   for sv_file in $2; do
     [ -f "$sv_file" ] || continue
     [ "$sv_file" = "$1" ] || [ "$(openssl pkey -in "$sv_file" -passin pass: -pubout 2>/dev/null)" = "$sv_key" ] || continue

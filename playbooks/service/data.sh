@@ -90,7 +90,7 @@ _sv_note_age_of_copy() {
 _sv_may_write() {
   [ -n "$folders" ] || _node_skip "the site file names no folders"
   for sv_unit in $units; do
-    sv_user=$(systemctl show -p User --value "$sv_unit" 2>/dev/null) || _node_skip "systemd does not tell the user of $sv_unit"
+    sv_user=$(_host_unit "$sv_unit" User 2>/dev/null) || _node_skip "systemd does not tell the user of $sv_unit"
     # A dynamic user has no entry, and systemd gives it the folder.
     if [ "${sv_user:-root}" = root ] || ! id "$sv_user" >/dev/null 2>&1; then return 0; fi
     sv_found=$(printf '%s\n' "$folders" | while IFS= read -r sv_folder; do

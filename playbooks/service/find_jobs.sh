@@ -96,7 +96,7 @@ _sv_jobs_of() {
 
 # _sv_jobs_of_packages UNIT...: reads the same, and prints the jobs that come with the packages of these units.
 _sv_jobs_of_packages() {
-  sv_files=$(systemctl show --value -p FragmentPath "$@" 2>/dev/null | grep ^/ | while IFS= read -r sv_path; do
+  sv_files=$(_host_units FragmentPath "$@" 2>/dev/null | grep ^/ | while IFS= read -r sv_path; do
     dpkg-query -S "$sv_path" "${sv_path#/usr}" | sed -n 's/: .*//p' | xargs -r dpkg-query -L
     rpm -qlf "$sv_path" || :
   done 2>/dev/null | grep 'cron\|[.]service$') awk -F '\t' '

@@ -48,7 +48,7 @@ _sv_named_paths() {
   {
     for sv_pid; do cat "/proc/$sv_pid/cmdline" 2>/dev/null || :; done
     # shellcheck disable=SC2046,SC2086
-    [ -z "$units" ] || systemctl show -p ExecStart -p EnvironmentFiles $units $(_sv_behind_sockets) 2>/dev/null || :
+    for sv_path in ExecStart EnvironmentFiles; do _host_units "$sv_path" $units $(_sv_behind_sockets) 2>/dev/null || :; done
   } | tr '\0 =' '\n' | sort -u | grep -E '^/(etc|usr|opt|s?bin)/[^/]' | while IFS= read -r sv_path; do
     case $sv_path in /etc/*) [ -e "$sv_path" ] ;; *.pid | *.log) false ;; *) [ -f "$sv_path" ] ;; esac && echo "${sv_path%/}"
   done
@@ -81,7 +81,7 @@ _sv_installed_parts() {
   # shellcheck disable=SC2086
   sv_paths=$(_sv_named_paths $sv_lasting | grep -x '[-+@/._A-Za-z0-9]*' | sort -u)
   # shellcheck disable=SC2086
-  sv_files=$([ -z "$units" ] || systemctl show -p FragmentPath $units 2>/dev/null | sed -n 's|^FragmentPath=/|/|p')
+  sv_files=$(_host_units FragmentPath $units 2>/dev/null || :)
   # shellcheck disable=SC2086
   sv_files="$sv_files $({ _sv_modules $sv_lasting; printf '%s\n' "$folders"; } | grep -x '/[-+@/._A-Za-z0-9]*')"
   # shellcheck disable=SC2046,SC2086
@@ -105,6 +105,7 @@ _sv_installed_parts() {
 # the line or the link that leads to it.
 _sv_installation() {
   set +e
+  _sv_read_units
   sv_all=$(_sv_installed_parts)
   # shellcheck disable=SC2046
   _sv_find_configuration $(printf '%s\n' "$sv_all" | grep ^/etc/) $(_sv_own_settings)
@@ -120,6 +121,7 @@ _sv_installation() {
 
 # Prints all facts that a planned failover compares.
 _sv_failover_facts() {
+  _sv_read_units
   _sv_facts
   sv_compared=$(_sv_installation_facts "$service_uses"; _sv_job_facts "$service_jobs" "$all_address $(uname -n)"
     _sv_container_facts "$containers_of_source")

@@ -6,7 +6,11 @@
 
 # _sv_found_jobs: prints the jobs that work for the service.
 # shellcheck disable=SC2046,SC2086
-_sv_found_jobs() { [ ! -d /run/systemd/system ] || _sv_all_jobs | _sv_jobs_of "$(_sv_folders)" $units $(_sv_behind_sockets); }
+_sv_found_jobs() {
+  [ -d /run/systemd/system ] || return 0
+  _sv_read_units
+  _sv_all_jobs | _sv_jobs_of "$(_sv_folders)" $units $(_sv_behind_sockets)
+}
 
 # _sv_report_jobs: warns of them. Prints the found and the listed ones, with those of their files that no failover moves, as one word.
 # shellcheck disable=SC2086
@@ -53,7 +57,7 @@ _sv_jobs_are_usable() {
 # _sv_job_services: prints the services of the timers.
 _sv_job_services() {
   for sv_job in $(printf '%s\n' "$active_jobs" | sed -n '\,^[^/].*[.]timer$,p'); do
-    systemctl show --value -p Unit "$sv_job" | grep . || echo "${sv_job%.timer}.service"
+    _host_unit "$sv_job" Unit | grep . || echo "${sv_job%.timer}.service"
   done
 }
 
@@ -101,7 +105,7 @@ _sv_lay_job_files() {
     _disk_flush "${sv_file%/*}"
   done
   systemctl daemon-reload
-  case $sv_before$1 in */etc/hawiz/jobs/*) ! systemctl -q is-active "$(_sv_cron_unit)" || systemctl restart "$(_sv_cron_unit)" ;; esac
+  case $sv_before$1 in */etc/hawiz/jobs/*) ! _host_unit_runs "$(_sv_cron_unit)" || systemctl restart "$(_sv_cron_unit)" ;; esac
 }
 
 # _sv_job_processes: prints the ids of the processes of jobs that cron has started.

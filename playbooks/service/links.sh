@@ -3,7 +3,7 @@ _sv_moved_places() {
   printf '%s\n' "$folders" | while IFS= read -r sv_folder; do
     case $data:$mount in
       drbd:?* | shared:?*) readlink -f "$mount" ;;
-      shared:) findmnt -n -o TARGET -T "$sv_folder/" | grep -vx / || readlink -f "$sv_folder" ;;
+      shared:) _host_mount "$sv_folder/" TARGET | grep -vx / || readlink -f "$sv_folder" ;;
       *) readlink -f "$sv_folder" ;;
     esac || :
   done

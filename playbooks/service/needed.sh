@@ -5,7 +5,7 @@
 # shellcheck disable=SC2086 # Names of units.
 _sv_needed_units() {
   [ -n "$units" ] || return 0
-  sv_names=$(systemctl show --value -p After -p Requires -p Wants $units 2>/dev/null | tr ' ' '\n' | grep '[.]service$' |
+  sv_names=$(for sv_names in After Requires Wants; do _host_units "$sv_names" $units 2>/dev/null || :; done | tr ' ' '\n' | grep '[.]service$' |
     grep -vE '^(systemd-|dbus|ssh|hawiz-|docker|containerd|r?syslog)' | sort -u) || :
   [ -z "$sv_names" ] || systemctl show -p Id,SubState,Before,DropInPaths $sv_names 2>/dev/null | awk -v RS= '
     /SubState=running/ && !/hawiz-guard-/ && !/[ =](basic|sysinit|network[-a-z]*|time-sync|nss-[-a-z]*|remote-fs[-a-z]*)[.]target/ {
@@ -16,7 +16,7 @@ _sv_needed_units() {
 _sv_needed_places() {
   for sv_unit in $(_sv_needed_units); do
     printf '%s\n' "/etc/${sv_unit%@*}" "/etc/${sv_unit%@*}.conf"
-    systemctl show --value -p ExecStart "$sv_unit" | tr ' =' '\n' | grep '^/etc/[^/]' | grep -v ^/etc/init.d/ || :
+    _host_units ExecStart "$sv_unit" | tr ' =' '\n' | grep '^/etc/[^/]' | grep -v ^/etc/init.d/ || :
   done | sort -u | while IFS= read -r sv_path; do [ ! -e "$sv_path" ] || printf '%s\n' "$sv_path"; done
 }
 

@@ -1,17 +1,20 @@
 # shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # What the running processes of a service use. `hawiz init` has these functions too.
 
+# _sv_read_units: saves a check that needs many properties of the units a request for each.
+# shellcheck disable=SC2086 # Units.
+_sv_read_units() { _host_keep_units ControlGroup,User,WorkingDirectory,ExecStart,EnvironmentFiles,FragmentPath,After,Requires,Wants $units; }
+
 # _sv_processes UNIT...: prints the ids of their processes. Fails if systemd does not tell.
 _sv_processes() {
   local groups line root
   [ $# != 0 ] || return 0
-  groups=$(systemctl show -p ControlGroup "$@" 2>/dev/null) || groups=
-  [ -n "$groups" ] || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
+  groups=$(_host_units ControlGroup "$@" 2>/dev/null) || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
   while IFS= read -r line; do
-    case $line in ControlGroup=/?*) ;; *) continue ;; esac
+    case $line in /?*) ;; *) continue ;; esac
     root=/sys/fs/cgroup
-    [ -d "$root${line#*=}" ] || root=$root/systemd
-    _sv_processes_below "$root${line#*=}"
+    [ -d "$root$line" ] || root=$root/systemd
+    _sv_processes_below "$root$line"
   done <<END
 $groups
 END
@@ -44,7 +47,7 @@ _sv_written_files() {
 _sv_users_of() {
   [ $# != 0 ] || return 0
   {
-    systemctl show --value -p User "$@"
+    _host_units User "$@"
     { _sv_processes "$@"; _sv_web_applications "$@"; } |
       awk -F '\t' 'NF == 1 { print "/proc/" $1 } $2 ~ /^\/var\/(lib|cache)\// { print $2 }' | xargs -r -d '\n' stat -c %U || :
   } 2>/dev/null | awk '!/^(root|nobody|UNKNOWN)?$/ && !seen[$0]++'
@@ -63,14 +66,16 @@ _sv_sqlite_files() {
 
 # _sv_working_folders UNIT...: prints those that are their own.
 _sv_working_folders() {
-  [ $# = 0 ] || systemctl show --value -p WorkingDirectory "$@" 2>/dev/null | sed -nE 's,^[-!]?(/(opt|srv|home|var/www|var/lib|usr/local)/.*[^/])/*$,\1,p'
+  local all
+  all=$(_host_units WorkingDirectory "$@" 2>/dev/null) || :
+  [ -z "$all" ] || printf '%s\n' "$all" | sed -nE 's,^[-!]?(/(opt|srv|home|var/www|var/lib|usr/local)/.*[^/])/*$,\1,p'
 }
 
 # _sv_programs_of UNIT...: prints the programs and scripts of their start commands.
 _sv_programs_of() {
   for sv_unit; do
     sv_folder=$(_sv_working_folders "$sv_unit")
-    systemctl show --value -p ExecStart "$sv_unit" 2>/dev/null | sed -n 's/.*argv\[\]=\(.*\) ; ignore_errors.*/\1/p' | tr ' ' '\n' |
+    _host_units ExecStart "$sv_unit" 2>/dev/null | sed -n 's/.*argv\[\]=\(.*\) ; ignore_errors.*/\1/p' | tr ' ' '\n' |
       while IFS= read -r sv_path; do
         case $sv_path in
           /*) ;;

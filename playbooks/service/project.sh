@@ -19,7 +19,7 @@ _sv_fits_compose() {
 
 # _sv_has_engine: fails unless root's Docker runs under systemd, and has Compose.
 _sv_has_engine() {
-  if ! command -v dockerd >/dev/null || [ "$(systemctl show --value -p LoadState docker.service)" != loaded ]; then
+  if ! command -v dockerd >/dev/null || ! _host_unit_is docker.service LoadState loaded; then
     sv_text="$node lacks dockerd or its unit docker.service, as with rootless Docker or a snap. Install Docker's packages"
     ! command -v podman >/dev/null || sv_text="\`compose\` does not work with Podman. Use manager = \"commands\", or install Docker"
   elif ! _compose_containers / >/dev/null 2>&1; then

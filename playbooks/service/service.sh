@@ -18,10 +18,8 @@ _sv_is_here() {
     commands) _sv_runs; return ;;
     compose) _compose_runs "${compose-}"; return ;;
   esac
-  for sv_unit in $units; do
-    if systemctl -q is-active "$sv_unit"; then return 0; fi
-  done
-  return 1
+  # shellcheck disable=SC2086 # Units.
+  [ -n "$units" ] && _host_unit_runs $units
 }
 
 # Fails if the command says that the service runs, or if a unit writes to its data. A unit that only waits for work does not count.
@@ -44,7 +42,7 @@ _sv_pids_of_rows() { tr , '\n' | sed -n 's/^pid=//p' | sort -nu; }
 _sv_behind_sockets() {
   for sv_unit in $units; do
     case $sv_unit in *.socket) ;; *) continue ;; esac
-    for sv_service in $(systemctl show --value -p Triggers "$sv_unit"); do
+    for sv_service in $(_host_unit "$sv_unit" Triggers); do
       printf '%s\n' "$units" | grep -qxF -e "$sv_service" -e "${sv_service%.service}" || echo "$sv_service"
     done
   done
@@ -53,7 +51,7 @@ _sv_behind_sockets() {
 # Whether none of them runs. A service survives its socket, and keeps its connections.
 _sv_sockets_serve_nobody() {
   for sv_service in $(_sv_behind_sockets); do
-    case $(systemctl is-active "$sv_service") in inactive | failed) ;; *) echo "$sv_service runs"; return 1 ;; esac
+    _host_unit_is "$sv_service" ActiveState inactive failed || { echo "$sv_service runs"; return 1; }
   done
 }
 
@@ -107,8 +105,8 @@ _sv_has_no_survivor() {
   for sv_unit in $units; do
     sv_pids=$(_sv_processes "$sv_unit") || return 126
     for sv_pid in $sv_pids; do
-      { ls -l "/proc/$sv_pid/fd"; cat /proc/net/tcp /proc/net/tcp6; } 2>/dev/null |
-        awk '$NF ~ /^socket:/ { own[$NF] } $4 == "0A" && ("socket:[" $10 "]") in own { n++ } END { exit !n }' || continue
+      sv_rows=$(_host_listeners tnp '*') || return
+      case $sv_rows in *"pid=$sv_pid,"*) ;; *) continue ;; esac
       echo "the process $sv_pid of $sv_unit still listens: kill $sv_pid"
       return 1
     done
@@ -142,7 +140,7 @@ _sv_facts() {
   for sv_unit in $units; do
     sv_text=$(systemctl cat "$sv_unit" 2>/dev/null | grep -v '^#\|^$\|hawiz-guard-' | awk '!seen[$0]++' | cksum)
     _sv_fact other "text of the unit $sv_unit" "$sv_text" "compare: systemctl cat $sv_unit"
-    sv_user=$(systemctl show -p User --value "$sv_unit" 2>/dev/null) || continue
+    sv_user=$(_host_units User "$sv_unit" 2>/dev/null) || continue
     sv_ids=$(id -u "${sv_user:-root}" 2>/dev/null):$(id -g "${sv_user:-root}" 2>/dev/null) || continue
     if [ "$data" != none ] && { [ "$data" != rsync ] || [ "$owners" = numbers ]; }; then
       _sv_fact required "ids of the user of $sv_unit" "$sv_ids" "give ${sv_user:-root} the same uid and gid on both nodes"

@@ -45,6 +45,7 @@ _sv_stray_files() {
 # _sv_report_stray_data: prints the report, after `1:`, or `0:` if the service has no process here.
 _sv_report_stray_data() {
   local files place path
+  _sv_read_units
   files=$(_sv_stray_files) || return
   if [ -z "$files" ] && [ -z "$(_sv_own_processes)" ]; then echo 0:; return; fi
   printf '1:%s\n' "$(printf '%s\n' "$files" | while IFS='	' read -r place path; do

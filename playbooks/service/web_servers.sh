@@ -55,7 +55,7 @@ _sv_configuration_is_valid() {
     if printf '%s\n' "$sv_text" | grep -qE '^(Root|Bind)[A-Za-z]*=.'; then continue; fi
     sv_status=0
     # shellcheck disable=SC2046
-    sv_said=$(set -f; _sv_test_configuration "$(systemctl show --value -p User "$sv_unit")" $(_sv_start_command "$sv_unit")) || sv_status=$?
+    sv_said=$(set -f; _sv_test_configuration "$(_host_unit "$sv_unit" User)" $(_sv_start_command "$sv_unit")) || sv_status=$?
     if [ "$sv_status" = 0 ] && [ -z "${1-}" ] && _sv_nginx_lacks_port "$sv_said"; then
       echo "$sv_unit would not listen at port $port. To copy the files that differ: hawiz setup all" >&2
       return 1

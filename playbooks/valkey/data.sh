@@ -44,7 +44,7 @@ _kv_can_hold_data() {
   kv_is down >/dev/null || _node_skip "the server runs"
   kv_why=$(_kv_has_storage 2>&1) || { echo "$kv_why. First repair or replace that volume, and mount it again" >&2; return 1; }
   kv_folder=$(kv_set dir .) kv_user=
-  if [ -n "$kv_unit" ] && [ -d /run/systemd/system ]; then kv_user=$(systemctl show -p User "$kv_unit" | sed 's/^User=//'); fi
+  if [ -n "$kv_unit" ] && [ -d /run/systemd/system ]; then kv_user=$(_host_unit "$kv_unit" User); fi
   case $kv_folder/$(id -u)/$kv_user in /*/0/?*) ;; *) return 0 ;; esac
   (cd / && runuser -u "$kv_user" -- test -w "$kv_folder") && return
   echo "$kv_user cannot write in $kv_folder. On $node: install -d -m 750 -o $kv_user -g $(id -gn "$kv_user") $kv_folder" >&2
@@ -299,7 +299,7 @@ _kv_has_saved_all() {
 # start it again after a SHUTDOWN.
 _kv_save_before_stop() {
   _kv_read || return
-  if systemctl -q is-active "$kv_unit"; then set -- SAVE; else set -- "SHUTDOWN SAVE"; fi
+  if _host_unit_runs "$kv_unit"; then set -- SAVE; else set -- "SHUTDOWN SAVE"; fi
   kv_limit=600 _kv_client "$kv_here" "$kv_login$1" >/dev/null
 }
 

@@ -159,7 +159,7 @@ _kv_refused_line() {
 _kv_unreadable_files() {
   kv_user=$(stat -c %U "/proc/$1" 2>/dev/null) || return 0
   # The unit may give the server more groups than its user has.
-  if [ -n "$kv_unit" ] && systemctl show -p SupplementaryGroups "$kv_unit" 2>/dev/null | grep -q '=.'; then return 0; fi
+  if [ -n "$kv_unit" ] && [ -n "$(_host_unit "$kv_unit" SupplementaryGroups 2>/dev/null)" ]; then return 0; fi
   if [ "$(id -un)" = "$kv_user" ]; then set --; else set -- runuser -u "$kv_user" --; fi
   "$@" true 2>/dev/null || return 0
   {

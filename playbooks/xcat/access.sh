@@ -1,9 +1,11 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Moves the rules of pg_hba.conf, such as those for service nodes. Debian and Ubuntu keep that file off the shared storage.
 
 # _xcat_local_hba: prints the file, unless it is on the shared storage.
 _xcat_local_hba() {
-  [ "$db" = postgresql ] && both=$(xcat_pg_folders 2>/dev/null) || return 1
-  case ${db_conf:-${both#* }} in /etc/*) echo "${db_conf:-${both#* }}/pg_hba.conf" ;; *) return 1 ;; esac
+  local folder
+  [ "$db" = postgresql ] && folder=$(_xcat_pg_configuration 2>/dev/null) || return 1
+  case ${db_conf:-$folder} in /etc/*) echo "${db_conf:-$folder}/pg_hba.conf" ;; *) return 1 ;; esac
 }
 
 # _xcat_db_rules_are_noted: whether the shared storage has the file of this node, or needs none.

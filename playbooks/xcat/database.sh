@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Finds xCAT's database, and checks that this node can start it and log in to it.
 
 # engine_of FILE: the database a cfgloc names (never its password); no file is SQLite
@@ -30,6 +31,14 @@ xcat_pg_folders() {
   pgdata=$(systemctl show -p Environment postgresql 2>/dev/null | tr ' =' '\n\n' | awk 'last == "PGDATA" { found = $0 } { last = $0 } END { print found }')
   pgdata=${pgdata:-$(xcat_db_dir)/data}
   echo "$pgdata $pgdata"
+}
+
+# _xcat_pg_configuration: prints only the second. With one cluster that needs no pg_lsclusters, which is slow.
+_xcat_pg_configuration() {
+  local both
+  set -- /etc/postgresql/*/*/postgresql.conf
+  if [ $# = 1 ] && [ -e "$1" ]; then echo "${1%/*}"; return; fi
+  both=$(xcat_pg_folders) && echo "${both#* }"
 }
 
 # xcat_db_fits [ROOT]: would this node's server start on the data in the database's directory, or on its copy below ROOT?
@@ -99,8 +108,8 @@ xcat_defects() {
     found=$(xcat_unit "$u") || return 126
     [ -n "$found" ] || printf 'unit %s\tmissing or masked\tinstall or unmask it\n' "$u"
   done
-  [ "$db" = postgresql ] && both=$(xcat_pg_folders 2>/dev/null) || return 0
-  conf=${both#* } server=$(command -v postgres) || :
+  [ "$db" = postgresql ] && conf=$(_xcat_pg_configuration 2>/dev/null) || return 0
+  server=$(command -v postgres) || :
   own=$(xcat_own_address | cut -d ' ' -f 1)
   if grep -qs '^Pg:' /etc/xcat/cfgloc && ! grep -qE 'host=(localhost|127\.|/)' /etc/xcat/cfgloc && xcat_rejects "${db_conf:-$conf}/pg_hba.conf" "$own"; then
     printf 'pg_hba.conf\tdoes not admit this node\t%s\n' "xcatd connects from $own. Add to that of $node: host all all $own/32 md5"
@@ -116,11 +125,20 @@ xcat_defects() {
 # xcat_mysql ARGUMENT...: runs MariaDB's client under the name that it has here.
 xcat_mysql() { if command -v mysql >/dev/null 2>&1; then mysql "$@"; else mariadb "$@"; fi; }
 
+# _xcat_psql ARGUMENT...: runs PostgreSQL's client. Debian's `psql` is a Perl script that takes longer than a query.
+_xcat_psql() {
+  local program
+  for program in /usr/lib/postgresql/*/bin/psql psql; do [ ! -x "$program" ] || break; done
+  "$program" "$@"
+}
+
 # xcat_db_read FILE: sets cfg_host, cfg_name, cfg_user and cfg_word from a cfgloc
 xcat_db_read() {
   IFS='|' read -r cfg_place cfg_user cfg_word <"$1" || [ -n "$cfg_place" ] || return 126
-  cfg_host=$(echo "$cfg_place" | sed -n 's/.*[:;]host=\([^;]*\).*/\1/p') cfg_name=$(echo "$cfg_place" | sed -n 's/.*[:;]dbname=\([^;]*\).*/\1/p')
-  cfg_port=$(echo "$cfg_place" | sed -n 's/.*[:;]port=\([^;]*\).*/\1/p')
+  cfg_host='' cfg_name='' cfg_port='' cfg_place=";${cfg_place#*:};"
+  case $cfg_place in *\;host=*) cfg_host=${cfg_place##*;host=} cfg_host=${cfg_host%%;*} ;; esac
+  case $cfg_place in *\;dbname=*) cfg_name=${cfg_place##*;dbname=} cfg_name=${cfg_name%%;*} ;; esac
+  case $cfg_place in *\;port=*) cfg_port=${cfg_place##*;port=} cfg_port=${cfg_port%%;*} ;; esac
 }
 
 # xcat_sql postgresql|mariadb STATEMENT: its rows, through a new connection with xCAT's account
@@ -129,7 +147,7 @@ xcat_sql() {
   cfg_host= cfg_name= cfg_user= cfg_word= cfg_port=
   xcat_db_read /etc/xcat/cfgloc || return 126
   case $1 in
-    postgresql) PGPASSWORD=$cfg_word PGCONNECT_TIMEOUT=5 psql -X -w -qAt -h "$cfg_host" -p "${cfg_port:-5432}" -U "$cfg_user" -d "$cfg_name" -c "$2" ;;
+    postgresql) (export PGPASSWORD="$cfg_word" PGCONNECT_TIMEOUT=5; _xcat_psql -X -w -qAt -h "$cfg_host" -p "${cfg_port:-5432}" -U "$cfg_user" -d "$cfg_name" -c "$2") ;;
     *) (export MYSQL_PWD="$cfg_word"; xcat_mysql --no-defaults --connect-timeout=5 -BN -h "$cfg_host" -P "${cfg_port:-3306}" -u "$cfg_user" -e "$2" "$cfg_name") ;;
   esac
 }

@@ -107,7 +107,7 @@ xcat_asks() {
     http)
       file=$(xcat_small_file /install/postscripts)
       # site.httpport may name another port than 80.
-      for port in $([ -z "$file" ] || ss -ltnpH | awk '/"(httpd|apache2)[^"]*"/ { sub(/.*:/, "", $4); print $4 }' | sort -nu); do
+      for port in $([ -z "$file" ] || _host_listeners tnp '*' | awk '/"(httpd|apache2)[^"]*"/ { sub(/.*:/, "", $4); print $4 }' | sort -nu); do
         if curl --noproxy '*' -gfs -m 3 -o /dev/null "http://$at:$port/install/postscripts/$file"; then return 0; fi
       done
       echo "HTTP at $vip does not deliver /install/postscripts/$file" ;;

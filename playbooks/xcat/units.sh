@@ -14,7 +14,7 @@ xcat_units() {
         asked="$asked kea-dhcp-ddns kea-dhcp-ddns-server kea-ctrl-agent" ;;
     esac
   done
-  [ ! -d /run/systemd/units ] || asked=$(_xcat_with_unit_file $asked)
+  asked=$(_xcat_with_unit_file $asked)
   [ -n "$asked" ] || return 0
   shown=$(systemctl show -p Id,Names,LoadState,ActiveState,UnitFileState $asked) || return 126
   printf '%s\n\n' "$shown" | awk -F = -v units=" $(echo $units) " '
@@ -36,6 +36,7 @@ xcat_units() {
 # _xcat_with_unit_file UNIT...: prints those that have a file or run. systemd would search all its folders for each of the others.
 _xcat_with_unit_file() {
   local unit file
+  [ -d /run/systemd/units ] || { printf '%s\n' "$@"; return; }
   for unit; do
     unit=${unit%.service}
     for file in "/etc/systemd/system/$unit.service" /run/systemd/*/"$unit.service" "/run/systemd/units/invocation:$unit.service" \
@@ -68,6 +69,12 @@ xcat_others_at_boot() {
     if [ "$u" != none ] && systemctl is-enabled -q "$u" 2>/dev/null; then echo "$u"; fi
   done | paste -s -d , -)
   echo "${enabled:-none}"
+}
+
+# _xcat_starts_at_boot UNIT: the usual answer needs only one request to systemd.
+_xcat_starts_at_boot() {
+  [ "$(systemctl is-enabled "$1" 2>/dev/null)" != disabled ] || { echo "$1 is disabled"; return 1; }
+  service_boot_is enabled "$1"
 }
 
 # xcat_running_not_at_boot: xCAT's units that run, and that are disabled
@@ -106,21 +113,27 @@ xcat_unit() {
   case $1 in named* | bind9*) of_kind=dns ;; *6* | *ddns*) of_kind= ;; *dhcp*) of_kind=dhcp ;; *) of_kind= ;; esac
   if [ -z "$of_kind" ] || ! command -v systemctl >/dev/null 2>&1; then xcat_installed "$1"; return; fi
   present=$(xcat_units) || return 126
-  printf '%s\n' "$present" | awk -v kind="$of_kind" '$1 == kind { print ($3 != "active") ($5 != "listed"), $2 }' | sort -s -k 1,1 | cut -d ' ' -f 2
+  _xcat_of_kind "$of_kind" "$present"
+}
+
+# _xcat_of_kind KIND ROWS: the same from the output of xcat_units.
+_xcat_of_kind() {
+  printf '%s\n' "$2" | awk -v kind="$1" '$1 == kind { rank = 2 * ($3 != "active") + ($5 != "listed"); all[rank] = all[rank] $2 "\n" }
+    END { printf "%s%s%s%s", all[0], all[1], all[2], all[3] }'
 }
 
 # xcat_installed UNIT...: those that the node has, one a line
 xcat_installed() {
   for u in "$@"; do
     if command -v systemctl >/dev/null 2>&1; then
-      if _host_unit_is "$u" LoadState loaded; then echo "$u"; fi
+      if [ -n "$(_xcat_with_unit_file "$u")" ] && _host_unit_is "$u" LoadState loaded; then echo "$u"; fi
     elif [ -x "/etc/init.d/$u" ]; then echo "$u"; fi
   done
 }
 
 # runs UNIT: is it running? (for the two console servers, where which one runs is noted)
 runs() {
-  if command -v systemctl >/dev/null 2>&1; then systemctl is-active -q "$1"
+  if command -v systemctl >/dev/null 2>&1; then [ -n "$(_xcat_with_unit_file "$1")" ] && _host_unit_runs "$1"
   elif command -v rc-service >/dev/null 2>&1; then rc-service "$1" status >/dev/null 2>&1
   else service "$1" status >/dev/null 2>&1; fi
 }
@@ -134,10 +147,14 @@ _xcat_has_server() {
 
 # _xcat_does_its_work UNIT: the same for the unit that stands for it on this node.
 _xcat_does_its_work() {
-  local found=''
-  case $1 in named* | bind9* | *dhcp*) found=$(xcat_unit "$1") ;; esac
-  found=${found%%"
+  local kind='' rows found=''
+  case $1 in named* | bind9*) kind=dns ;; *6* | *ddns*) ;; *dhcp*) kind=dhcp ;; esac
+  if [ -n "$kind" ]; then
+    rows=$(xcat_units) || return 126
+    found=$(_xcat_of_kind "$kind" "$rows") found=${found%%"
 "*}
+    case $found:$rows in isc-dhcp-server*) ;; *"$kind $found active "*) return 0 ;; esac
+  fi
   _xcat_has_server "${found:-$1}"
 }
 
@@ -178,7 +195,8 @@ _xcat_units_before() {
   present=$(xcat_units)
   running=$(printf '%s\n' "$present" | awk '$3 == "active" { printf ",%s", $2 }')
   for u in conserver goconserver; do if runs "$u"; then running=$running,$u; fi; done
-  dns=$(xcat_unit named | head -n 1) web=$(xcat_installed httpd apache2 | head -n 1) time=$clock
+  dns=$(if [ -n "$present" ]; then _xcat_of_kind dns "$present"; else xcat_unit named; fi | head -n 1)
+  web=$(xcat_installed httpd apache2 | head -n 1) time=$clock
   if [ "$clock" = ntpd ]; then
     clocks=$(xcat_installed ntpd chronyd chrony ntpsec ntp systemd-timesyncd)
     time=$(for u in $clocks; do if [ "$u" = ntpd ] || runs "$u"; then echo "$u"; fi; done; echo "$clocks")
@@ -200,7 +218,7 @@ _xcat_stop_xcatd() {
 _xcat_others_guarded() {
   others=$(xcat_others 1)
   for u in $(echo "$others" | tr , ' '); do
-    case $u-$(systemctl show -p Requires "$u") in
+    case $u-$(_host_unit "$u" Requires) in
       none-* | *hawiz-guard-xcat*) ;;
       *) echo "$u has no boot guard. Run: hawiz run boot-guard --on $node" >&2; exit 1 ;;
     esac

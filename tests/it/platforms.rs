@@ -185,7 +185,8 @@ fn an_sshd_in_fips_mode_gets_no_ed25519_key() {
 #[test]
 fn a_project_is_refused_with_podman_and_with_rootless_docker() {
     let said = |programs: &str| {
-        let node = format!("node=a; systemctl() {{ echo not-found; }}; PATH=$PWD; {programs}; _sv_has_engine");
+        let node =
+            format!("node=a; systemctl() {{ echo LoadState=not-found; }}; PATH=$PWD; {programs}; _sv_has_engine");
         run("playbooks/service/project.sh", &node)
     };
     for (programs, cause) in [

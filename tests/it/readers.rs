@@ -26,6 +26,32 @@ fn a_unit() {
 }
 
 #[test]
+fn a_unit_that_runs() {
+    let rows = [
+        ("active\\n", 0, (0, "")),
+        ("inactive\\n", 3, (1, "")),
+        ("activating\\n", 3, (1, "")),
+        ("failed\\ninactive\\n", 3, (1, "")),
+        ("", 1, (126, "")),
+    ];
+    check("systemctl", "_host_unit_runs web", &rows);
+}
+
+#[test]
+fn several_units() {
+    let two = "User=www-data\\nWorkingDirectory=/srv\\n\\nUser=cron\\nWorkingDirectory=\\n";
+    check(
+        "systemctl",
+        "_host_units User a b",
+        &[(two, 0, (0, "www-data\ncron")), ("", 0, (126, "")), ("", 1, (126, ""))],
+    );
+    check("systemctl", "_host_units ExecStart a.target", &[("", 0, (0, ""))]);
+    let kept = "_host_keep_units User,WorkingDirectory a b; systemctl() { echo User=asked; }; _host_units User";
+    check("systemctl", &format!("{kept} a b"), &[(two, 0, (0, "www-data\ncron")), ("", 1, (0, "asked"))]);
+    check("systemctl", &format!("{kept} a"), &[(two, 0, (0, "asked"))]);
+}
+
+#[test]
 fn a_listener() {
     let row = "LISTEN 0      244    0.0.0.0:5432 0.0.0.0:*\\n";
     check("ss", "_host_listens t 5432", &[(row, 0, (0, "")), ("", 0, (1, ""))]);

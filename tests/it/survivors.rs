@@ -63,7 +63,7 @@ fn the_processes_of_a_unit_are_unknown_if_systemd_does_not_name_its_cgroup() {
         for check in ["_sv_units_have_ended", "_sv_has_no_survivor", "_sv_is_elsewhere", "_sv_no_job_runs"] {
             let script = format!(
                 "node=a name=notes manager=systemd units=notes port= vip=; _sv_job_services() {{ echo job; }}
-                systemctl() {{ [ $1 = show ] || return 3; {shows}; }}; {check}"
+                systemctl() {{ [ $1 = show ] || {{ echo inactive; return 3; }}; {shows}; }}; {check}"
             );
             assert_eq!(run(&files, &script).0, expected, "{check} with `{shows}`");
         }

@@ -175,6 +175,7 @@ fn a_service_is_what_systemd_says_of_all_its_units() {
 /// The functions with which `check failover` examines the target.
 fn what_a_unit_lacks_is_named(host: &Host) {
     let functions = concat!(
+        include_str!("../../crates/core/src/catalog/library/readers.sh"),
         include_str!("../../src/commands/check/needs/units.sh"),
         include_str!("../../playbooks/service/web_servers.sh"),
         include_str!("../../src/commands/check/needs/servers.sh"),

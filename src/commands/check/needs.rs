@@ -4,11 +4,14 @@
 //! Invariant: a guess counts only if the source, where the service works, has the thing.
 
 use super::firewall::Admitted;
+use hawiz_core::catalog::Library;
 use hawiz_core::node_client::{LookCall, LookReply, NodeClient, PreparedCommand};
 use hawiz_core::plan::{Change, Location, OnFailure, Plan, Step, StepKind};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::shell::{ShellCommand, Value, quote_text};
 use hawiz_engine::inspect::Inspection;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 const FUNCTIONS: &str = concat!(
@@ -20,6 +23,7 @@ const FUNCTIONS: &str = concat!(
     include_str!("../../../playbooks/node/firewall.sh"),
     include_str!("needs/firewall.sh")
 );
+static DEFINITIONS: LazyLock<String> = LazyLock::new(|| Library::borrowed_by(FUNCTIONS) + FUNCTIONS);
 /// A playbook that captures this value compares the firewalls itself.
 const PROBED_PORTS: &str = "fw_target_ports";
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -101,9 +105,8 @@ pub(super) fn lacking(
 fn questions(plan: &Plan, target: &str) -> String {
     let is_sure = |step: &&Step| step.place == Location::Node(target.into()) && step.when.is_none();
     let mut lines = vec!["needs_room / /var /var/log /run /tmp".to_string()];
-    lines.extend(
-        plan.addresses.iter().map(|address| format!("needs_kept_address {}", quote_text(&address.to_display()))),
-    );
+    let addresses = BTreeSet::from_iter(plan.addresses.iter().map(Value::to_display));
+    lines.extend(addresses.iter().map(|address| format!("needs_kept_address {}", quote_text(address))));
     for step in plan.stages.iter().filter(|stage| stage.when.is_none()).flat_map(|stage| &stage.steps).filter(is_sure) {
         let StepKind::Change(change) = &step.what else { continue };
         if change.run.functions.iter().any(|function| function == "_arping_announces") {
@@ -119,10 +122,11 @@ fn questions(plan: &Plan, target: &str) -> String {
     lines.join("\n")
 }
 
-/// The units that a step starts, quoted.
+/// The units that a step starts, quoted. One that is named only during the run is left out.
 fn units<'p>(plan: &'p Plan, step: &Step) -> impl Iterator<Item = String> + use<'p> {
     let starts = matches!(&step.what, StepKind::Change(change) if change.kind.starts_service());
-    plan.objects.get(&step.instance).filter(|_| starts).into_iter().flatten().map(|unit| quote_text(unit))
+    let units = plan.objects.get(&step.instance).filter(|_| starts).into_iter().flatten();
+    units.filter(|unit| !unit.contains('$')).map(|unit| quote_text(unit))
 }
 
 /// The program with which a script begins, if it is written out.
@@ -185,7 +189,7 @@ impl Asker<'_> {
             ("ports", self.ports.join("\n")),
         ];
         let binds = binds.into_iter().map(|(name, value)| (name.into(), Value::from(value).into())).collect();
-        let command = ShellCommand { binds, ..ShellCommand::new(format!("{FUNCTIONS}{calls}\n")) };
+        let command = ShellCommand { binds, ..ShellCommand::new(format!("{}{calls}\n", *DEFINITIONS)) };
         let script = command.script(&self.plan.env, &[], |_| None).ok()?;
         let sent = PreparedCommand { script, ..PreparedCommand::default() };
         self.client.look_all(&[LookCall { node: node.into(), sent, deadline: DEADLINE }]).pop()?.ok()

@@ -3,24 +3,19 @@
 
 # listeners PORT: prints `all` for a program that listens there on all addresses, `local` on the loopback, and else `one`.
 listeners() {
-  cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
-    awk -v "port=$1" '$4 == "0A" && $2 ~ sprintf(":%04X$", port) { print $2 ~ /^0+:/ ? "all" : $2 ~ /^(0100007F|0+1000000):/ ? "local" : "one" }'
+  _host_listeners tn "$1" 2>/dev/null |
+    awk '{ print $4 ~ /^(\*|0\.0\.0\.0|\[::\])[%:]/ ? "all" : $4 ~ /^(127\.0\.0\.1|\[::1\])[%:]/ ? "local" : "one" }'
 }
 
 # ports_of_unit UNIT: prints the TCP ports of this unit and of its parts. Debian's postgresql.service has no process of its own.
 ports_of_unit() {
-  for part in "$1" $(systemctl show -p ConsistsOf -- "$1" 2>/dev/null | cut -d = -f 2); do own_ports "$part"; done
-}
-
-# own_ports UNIT: prints the TCP ports on which its processes listen.
-own_ports() {
-  group=$(systemctl show -p ControlGroup -- "$1" 2>/dev/null)
-  case $group in ControlGroup=/?*) group=${group#*=} ;; *) return 0 ;; esac
-  {
-    cat "/sys/fs/cgroup$group/cgroup.procs" "/sys/fs/cgroup/systemd$group/cgroup.procs" | head -n 20 | while read -r pid; do ls -l "/proc/$pid/fd"; done
-    cat /proc/net/tcp /proc/net/tcp6
-  } 2>/dev/null | awk '$NF ~ /^socket:/ { own[$NF] } $4 == "0A" && ("socket:[" $10 "]") in own { print substr($2, length($2) - 3) }' |
-    sort -u | while read -r port; do echo "$((0x$port))"; done
+  # shellcheck disable=SC2046 # Units.
+  _host_units ControlGroup "$1" $(_host_unit "$1" ConsistsOf 2>/dev/null) 2>/dev/null | while IFS= read -r group; do
+    case $group in /?*) cat "/sys/fs/cgroup$group/cgroup.procs" "/sys/fs/cgroup/systemd$group/cgroup.procs" 2>/dev/null ;; esac
+  done | sockets=$(_host_listeners tnp '*' 2>/dev/null) awk '
+    BEGIN { count = split(ENVIRON["sockets"], rows, "\n") }
+    { for (i = 1; i <= count; i++) if (index(rows[i], "pid=" $1 ",")) { split(rows[i], words, " "); sub(/.*:/, "", words[4]); print words[4] } }' |
+    sort -nu
 }
 
 # needs_port PORT PATTERN: no listener of these kinds may be there.

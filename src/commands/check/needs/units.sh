@@ -5,10 +5,12 @@ set +e
 
 # moves PATH: whether the failover may bring it. The variable moved has such folders, one on each line.
 moves() {
-  printf '%s\n' "$moved" | while IFS= read -r folder; do
-    [ -n "$folder" ] || continue
-    case $1 in "$folder" | "${folder%/}"/*) echo yes ;; esac
-  done | grep -q yes
+  while IFS= read -r moving; do
+    case ${moving:+$1} in '') ;; "$moving" | "${moving%/}"/*) return 0 ;; esac
+  done <<END
+$moved
+END
+  return 1
 }
 
 # needs_program NAME: also its interpreter and its libraries.
@@ -92,6 +94,7 @@ needs_of_unit() {
     Unmet=*) echo "?does not meet $value" ;;
     Requires=?* | Requisite=?* | BindsTo=?*)
       for other in $value; do
+        case $other in *.slice | sysinit.target) continue ;; esac
         case $(systemctl show -p LoadState -- "$other") in *=not-found | *=masked) echo "lacks the unit $other, or has masked it" ;; esac
       done ;;
     User=?*) case $said in *DynamicUser=yes*) ;; *) id -u "$value" >/dev/null 2>&1 || echo "lacks the user $value" ;; esac ;;

@@ -17,10 +17,40 @@ _host_unit_is() {
   for _wanted; do [ "$_value" != "$_wanted" ] || return 0; done
   return 1
 }
+_host_unit_runs() {
+  # UNIT...: is one of them active? Ends the script with 126 if that is unknown
+  local _said
+  _said=$(systemctl is-active "$@") && return
+  case $_said in inactive* | failed* | *activating* | maintenance* | unknown*) return 1 ;; esac
+  echo "systemd does not tell whether $* runs" >&2
+  exit 126
+}
+_host_keep_units() {
+  # PROPERTY,... UNIT...: reads them at once. _host_units then uses these values for the rest of this check
+  local _properties="$1"
+  shift
+  [ $# != 0 ] && _host_said=$(systemctl show -p "$_properties" "$@" 2>/dev/null) || return 0
+  _host_kept=",$_properties, $*"
+}
+_host_units() {
+  # PROPERTY UNIT...: prints its values, one on each line. 126: systemd tells none
+  local _property="$1" _said='' _line _code=126
+  shift
+  [ $# != 0 ] || return 0
+  case ${_host_kept-} in *",$_property,"*) [ "${_host_kept#* }" != "$*" ] || _said=$_host_said ;; esac
+  [ -n "$_said" ] || _said=$(systemctl show -p "$_property" "$@") || return 126
+  while IFS= read -r _line; do
+    case $_line in "$_property="*) printf '%s\n' "${_line#*=}"; _code=0 ;; esac
+  done <<END
+$_said
+END
+  # A list without items is left out.
+  case $_property in Exec* | EnvironmentFiles) ;; *) return "$_code" ;; esac
+}
 _host_listeners() {
   # OPTIONS PORT [FILTER]: prints the rows of `ss` for the sockets that listen there. OPTIONS are `t`, `u` or both,
-  # then `n`, and `p` for their processes. 126: they cannot be listed
-  ss "-Hl$1" "sport = :$2${3:+ and $3}" || return 126
+  # then `n`, and `p` for their processes. PORT may be `*`. 126: they cannot be listed
+  if [ "$2" = '*' ]; then ss "-Hl$1"; else ss "-Hl$1" "sport = :$2${3:+ and $3}"; fi || return 126
 }
 _host_listens() {
   # t|u|tu PORT: does a program listen there? Ends the script with 126 if that is unknown.
