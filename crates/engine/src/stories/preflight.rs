@@ -52,15 +52,14 @@ fn checked_failover() -> Plan {
 stories! {
     the_first_checks_of_a_failover_are_asked_once: checked_failover(), |s| {
         let mut s = s.no_fact("quiet").fact("a: quiet").fact("caught up").fact("fit");
-        s.runbook();
         assert_eq!((s.exit(), s.requests("a: is fit").len()), (0, 1));
         s
     };
     an_answer_from_before_a_wait_is_not_used: checked_failover(), |s| {
         let s = s.no_fact("quiet").fact("a: quiet").looks("is caught up", &[(1, ""), (0, "")]);
         let mut s = s.looks("is fit", &[(0, ""), (1, "")]);
-        s.runbook();
-        assert_eq!((s.exit(), s.cluster().trace.len()), (4, 0));
+        assert_eq!(s.exit(), 4);
+        assert!(s.cluster().trace.is_empty());
         s
     };
     a_long_wait_for_a_check_names_its_cause_once: plain(vec![check("x", "a").set(|step| (step.within, step.every) = (secs(60), secs(10)))]), |s| {
