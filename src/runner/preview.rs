@@ -7,6 +7,7 @@ use crate::console::{color_mode, ends_with, is_interactive, print, verbosity};
 use crate::load::System;
 use crate::prompt::terminal::Terminal;
 use crate::runner::answer_flags::parse_overrides;
+use crate::runner::login_prompts::LoginPrompter;
 use crate::runner::{readiness, reading::Reading};
 use crate::ui::Style;
 use crate::ui::labels::title;
@@ -21,6 +22,7 @@ use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Procedure, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_engine::inspect::{InspectOptions, Inspection};
+use hawiz_nodes::session::Fleet;
 
 /// A check with this id warns if a later script will restart the server.
 const RESTART_CHECK: &str = "restart";
@@ -32,26 +34,38 @@ pub(crate) fn of_nodes(
     nodes: &[String],
     args: &RunArgs,
 ) -> Result<Vec<Preview>, Fatal> {
-    nodes.iter().map(|node| of_node(system, procedure.clone(), node, args)).collect()
+    let reading = Reading::new(&system.common, None, true)?;
+    // The plans have many checks in common, and need only one login to each node.
+    let (mut shared, mut previews) = (None, Vec::new());
+    for node in nodes {
+        let loaded = system.files()?.load_plan(procedure.clone(), Some(node.clone()), None)?;
+        let fleet = match &mut shared {
+            Some(fleet) => fleet,
+            None => shared.insert(reading.prepare(readiness::read_only_fleet(&system.common, &loaded)?)),
+        };
+        previews.push(of_node(&loaded.plan, node, (reading, fleet), args)?);
+    }
+    Ok(previews)
 }
 
-fn of_node(system: &System, procedure: Procedure, node: &str, args: &RunArgs) -> Result<Preview, Fatal> {
-    let (common, loaded) = (&system.common, system.files()?.load_plan(procedure, Some(node.into()), None)?);
-    let (plan, reading) = (&loaded.plan, Reading::new(common, None, true)?);
-    let mut fleet = readiness::read_only_fleet(common, &loaded)?.answers_within(reading.limit);
+fn of_node(
+    plan: &Plan,
+    node: &str,
+    (reading, fleet): (Reading, &mut Fleet<LoginPrompter>),
+    args: &RunArgs,
+) -> Result<Preview, Fatal> {
     let overrides = parse_overrides(&args.answer.overrides)?;
-    let inspection =
-        reading.inspect_with(plan, &mut fleet, InspectOptions { overrides: &overrides, ..Default::default() });
-    let mut obstacles = node_refusals(plan, &inspection, &mut readiness::nodes(&mut fleet));
+    let inspection = reading.inspect_with(plan, fleet, InspectOptions { overrides: &overrides, ..Default::default() });
+    let mut obstacles = node_refusals(plan, &inspection, &mut readiness::nodes(fleet));
     // The checks of a silent node add nothing.
     if obstacles.is_empty() {
         obstacles = refusals(plan, &inspection);
     }
-    let (conflicts, mut warnings) = of_neighbours(plan, &inspection, &mut readiness::nodes(&mut fleet));
+    let (conflicts, mut warnings) = of_neighbours(plan, &inspection, &mut readiness::nodes(fleet));
     let is_of_script = |text: &&String| plan.doubtful_scripts.iter().any(|script| text.starts_with(&script.name));
     warnings.extend(inspection.warned.iter().filter(is_of_script).chain(&inspection.cut_connections).cloned());
-    obstacles.extend(conflicts.into_iter().chain(readiness::lock_holder(plan, &inspection, &mut fleet, None).0));
-    let seen = readiness::observations(&inspection, &mut fleet, plan);
+    obstacles.extend(conflicts.into_iter().chain(readiness::lock_holder(plan, &inspection, fleet, None).0));
+    let seen = readiness::observations(&inspection, fleet, plan);
     let is_unwanted = |id: &String| {
         inspection.looks.iter().any(|l| l.step == *id && l.purpose == LookPurpose::When && l.answer == LookAnswer::No)
     };

@@ -11,6 +11,7 @@ use crate::load::LoadedPlan;
 use crate::prompt::answers;
 use crate::ui::OutputFormat;
 use hawiz_control::remainder::remaining_plan;
+use hawiz_core::plan::Plan;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::suggestion::Hint;
@@ -29,9 +30,9 @@ pub(crate) fn require_answers(common: &GlobalArgs, runs: &[(&LoadedPlan, &RunSta
     for (loaded, state) in runs {
         let plan = remaining_plan(&loaded.plan, state);
         if !answers::missing_answers(&plan, &loaded.answers, yes, &BTreeSet::new()).is_empty() {
-            let idle =
-                inspect::inspect_remaining(&plan, &mut read_only_fleet(common, loaded)?, false, state.values.clone())
-                    .idle;
+            let (mut fleet, asking) =
+                (read_only_fleet(common, loaded)?.recalling_answers(), asking_part(&plan, loaded, yes));
+            let idle = inspect::inspect_remaining(&asking, &mut fleet, false, state.values.clone()).idle;
             let own = answers::missing_answers(&plan, &loaded.answers, yes, &idle);
             if answers::outdated(&plan, &loaded.answers, false).iter().any(|line| own.contains(line)) {
                 let is_kept = "the run keeps its original plan; an answers file with its digests is on stdout";
@@ -57,4 +58,15 @@ pub(crate) fn require_answers(common: &GlobalArgs, runs: &[(&LoadedPlan, &RunSta
         missing.join("\n  ")
     );
     Err(Fatal::new(Exit::NotReady, text).hint(hint))
+}
+
+/// The plan up to the last stage that lacks an answer. What follows cannot make that stage needless.
+fn asking_part(plan: &Plan, loaded: &LoadedPlan, yes: bool) -> Plan {
+    let is_enough = |count: &usize| {
+        let steps = plan.stages[..*count].iter().flat_map(|stage| &stage.steps);
+        answers::missing_answers(plan, &loaded.answers, yes, &steps.map(|step| step.instance.clone()).collect())
+            .is_empty()
+    };
+    let count = (0..plan.stages.len()).find(is_enough).unwrap_or(plan.stages.len());
+    Plan { stages: plan.stages[..count].to_vec(), guards: Vec::new(), ..plan.clone() }
 }
