@@ -1,4 +1,4 @@
-"""What an operator waits for, beside another build: `status`, `check failover`, and a whole incident. As root.
+"""What an operator waits for, beside another build: `status`, `check failover`, a failover's question, and a whole incident. As root.
 
 usage: python3 -m tests.system.wizard.speed PLAYBOOK OTHER-HAWIZ ROUNDS [INCIDENTS]
 
@@ -45,6 +45,16 @@ def cost_of(hosts: Site, command: str) -> Figures:
     return {f"`{command}`, CPU s": seconds, f"`{command}`, processes on the nodes": nodes_now[1] - nodes[1]}
 
 
+def time_to_question(hosts: Site) -> Figures:
+    began = time.monotonic()
+    screen = start(hosts, "failover", timeout="")
+    assert screen.question(), screen.text()
+    seconds = time.monotonic() - began
+    screen.type("n\r")
+    assert screen.question() is None, screen.text()
+    return {"`failover`, s until its question": seconds}
+
+
 def time_of_next_write(hosts: Site) -> float:
     """The requests overlap, so that none waits for the timeout of an earlier one."""
     requests: list[subprocess.Popen[bytes]] = []
@@ -88,6 +98,7 @@ def measure(playbook: str, program: str, rounds: int, incidents: int) -> list[Fi
         wizard(hosts)
         hosts.is_healthy()
         costs = [cost_of(hosts, command) for _ in range(rounds) for command in COMMANDS]
+        costs += [time_to_question(hosts) for _ in range(rounds)]
         return costs + [incident(hosts) for _ in range(incidents)]
 
 
