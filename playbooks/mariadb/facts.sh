@@ -73,6 +73,13 @@ _my_login_facts() {
       'make SHOW CREATE USER and SHOW GRANTS the same on $to, with sql_log_bin = 0' from mysql.global_priv order by 2, 3;"
 }
 
+# _my_offer_to_clients: prints the limits, and a short checksum of the accounts for other hosts.
+_my_offer_to_clients() {
+  sql "select @@global.max_allowed_packet, @@max_connections, bit_xor(crc32(concat_ws(' ', user, host,
+      json_extract(priv, '\$.plugin', '\$.authentication_string', '\$.auth_or', '\$.ssl_type', '\$.account_locked')))) % 65521
+    from mysql.global_priv where host not in ('localhost', '127.0.0.1', '::1', '', @@hostname)"
+}
+
 # _my_role_facts: prints what the primary does and the failover does not move.
 _my_role_facts() {
   sql "set names utf8mb4; set sql_mode = '';

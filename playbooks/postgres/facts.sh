@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # What replication does not carry, as facts that hawiz compares between the
 # source and the target of a failover: CLASS, NAME, VALUE and REMEDY, with tabs.
 
@@ -224,6 +225,15 @@ _pg_client_facts() {
     from unnest(string_to_array($(_pg_text "$1"), ';')) c, string_to_array(c, ',') f" '^(clientcert|clientname|map)=') || return
   printf '%s\n' "$pg_rows" | sort -u | awk -F '\t' -v OFS='\t' '{
     print "required", "access of " $3 " to " $2 " from " $1, $4, "give pg_hba.conf the rule for this client, and reload" }'
+}
+
+# _pg_offer_to_clients LINES: prints a checksum of those facts. Each line has a node, and the output of _pg_clients there.
+_pg_offer_to_clients() {
+  local clients facts
+  clients=$(printf '%s\n' "$1" | awk 'NF > 1 && $2 != "none" { print $2; exit }')
+  [ -n "$clients" ] || { echo none; return; }
+  facts=$(sql 'show ssl') && facts=$(_pg_client_facts "$clients" "$facts") || return
+  printf '%s\n' "$facts" | cksum
 }
 
 # _pg_archive_keeps_up: fails if the files that wait for the archive now are not

@@ -7,15 +7,16 @@ use crate::cli::{FailoverArgs, GlobalArgs, RunArgs};
 use crate::console::{CommandResult, color_mode, is_interactive, output_format, print, warn};
 use crate::load::LoadedSite;
 use crate::runner::last_proof::TestKind;
-use crate::runner::plans::{Planning, SystemPlan};
+use crate::runner::plans::{Planning, RunPlan, SystemPlan};
 use crate::runner::roles::way_back;
 use crate::runner::series::has_ended_well;
 use crate::runner::start::can_return;
-use crate::runner::{LIVENESS_TIMEOUT, fencing, readiness};
+use crate::runner::{LIVENESS_TIMEOUT, answer_flags, failed_tests, fencing, readiness};
 use crate::ui::labels::describe_no_standby;
 use crate::ui::layout::without_numbers;
 use crate::ui::node_rows::{label_width, node_label, node_row};
 use crate::ui::{Emphasis, OutputFormat, Style};
+use hawiz_control::failed_tests::DRILL;
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
@@ -53,6 +54,7 @@ pub(super) fn run(
     for other in selected.system_names().into_iter().filter(|name| selected.is_colocated_with(name)) {
         warn(&format!("warning: {other} does not move, and must be on the same node. To move all, leave out --only"));
     }
+    heed_failed_drills(common, &mut run, args)?;
     if args.dryrun {
         return run.dry_run(common, args);
     }
@@ -85,6 +87,21 @@ pub(super) fn run(
         advise();
     }
     Ok(ended.exit)
+}
+
+/// Refuses a planned failover to a node whose last drill has failed. Any other one names that before its question.
+fn heed_failed_drills(common: &GlobalArgs, run: &mut RunPlan, args: &RunArgs) -> Result<(), Fatal> {
+    let (state_dir, answers) = (common.state_dir()?, answer_flags::for_each(&run.plans(), &args.answer)?);
+    for (SystemPlan { files, loaded, .. }, answer) in run.systems.iter().zip(answers) {
+        let Some(why) = failed_tests::load(&state_dir, files).drill_of(&loaded.plan) else { continue };
+        let is_overridden = answer_flags::parse_overrides(&answer.overrides)?.iter().any(|(id, _)| id == DRILL);
+        if loaded.plan.lost_node().is_none() && !is_overridden {
+            let hint = format!("correct the cause and run `hawiz drill`, or add --override {DRILL}=REASON");
+            return Err(Fatal::new(Exit::NotReady, loaded.plan.with_system(&why)).hint(hint));
+        }
+        run.notes.push(loaded.plan.with_system(&why));
+    }
+    Ok(())
 }
 
 /// After a failover the operator wants to know whether there is still a standby. Returns whether each node that it names is one.

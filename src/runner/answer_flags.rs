@@ -13,7 +13,7 @@ pub(crate) fn for_each(plans: &[&LoadedPlan], answer: &AnswerArgs) -> Result<Vec
     let own_override = |plan: &Plan, text: &String| {
         let own = name_in(text, plan.system_name(), &names)?;
         let step = own.split('=').next().unwrap_or_default();
-        (is_about_data(plan, step) || plan.steps().any(|known| known.id == step || known.instance == step))
+        (is_of_hawiz(plan, step) || plan.steps().any(|known| known.id == step || known.instance == step))
             .then(|| own.to_string())
     };
     let mut all = Vec::from_iter(plans.iter().map(|plan| AnswerArgs {
@@ -53,7 +53,7 @@ fn check_node_and_step_names(plan: &Plan, attest: &[String], overrides: &[(Strin
     }
     for (id, _) in overrides {
         let step = plan.steps().find(|s| s.id == *id || s.instance == *id);
-        if is_about_data(plan, id) || step.is_some_and(|step| can_be_overridden(plan, step)) {
+        if is_of_hawiz(plan, id) || step.is_some_and(|step| can_be_overridden(plan, step)) {
             continue;
         }
         let why =
@@ -69,7 +69,9 @@ fn can_be_overridden(plan: &Plan, step: &Step) -> bool {
     step.on_failure == OnFailure::Ask && (matches!(step.what, StepKind::Check(_)) || plan.guard(step).is_some())
 }
 
-fn is_about_data(plan: &Plan, id: &str) -> bool {
+/// The overrides that belong to no step.
+fn is_of_hawiz(plan: &Plan, id: &str) -> bool {
     // The rollback of a deactivation promotes its node.
     (plan.activates || plan.closing.is_some()) && plan.data.is_some() && id == hawiz_core::plan::DATA
+        || plan.failover.is_some() && id == hawiz_control::failed_tests::DRILL
 }

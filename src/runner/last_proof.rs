@@ -4,7 +4,7 @@
 
 use super::execution::EndedRun;
 use super::last_check::store_json;
-use super::readiness;
+use super::{failed_tests, readiness};
 use crate::console::warn;
 use crate::load::LoadedFiles;
 use hawiz_core::node_client::NodeClient;
@@ -37,13 +37,13 @@ pub struct LastProof {
     version: Option<String>,
 }
 
-/// The files of the proof. That of the site file is still found after the system has got other nodes, and that of the system
+/// The files of a kind of result. That of the site file is still found after the system has got other nodes, and that of the system
 /// after the site file has moved.
-fn paths(state_dir: &Path, files: &LoadedFiles) -> [PathBuf; 2] {
+pub(super) fn paths(state_dir: &Path, files: &LoadedFiles, kind: &str) -> [PathBuf; 2] {
     let nodes: Vec<_> = files.site.nodes.iter().map(|(name, node)| (&name.value, node.address.as_deref())).collect();
     let of_system = mark(&(files.identity().marks.first(), files.identity().label(), &files.playbook.title, nodes));
     let of_site = files.site_name.replace(|c: char| !c.is_ascii_alphanumeric(), "");
-    [of_site, of_system].map(|name| state_dir.join("checks").join(format!("proof-{name}.json")))
+    [of_site, of_system].map(|name| state_dir.join("checks").join(format!("{kind}-{name}.json")))
 }
 
 fn version(files: &LoadedFiles, node: &str, client: &mut dyn NodeClient) -> Option<String> {
@@ -53,11 +53,11 @@ fn version(files: &LoadedFiles, node: &str, client: &mut dyn NodeClient) -> Opti
 
 impl LastProof {
     fn read(state_dir: &Path, files: &LoadedFiles) -> Option<LastProof> {
-        paths(state_dir, files).iter().find_map(|path| serde_json::from_slice(&std::fs::read(path).ok()?).ok())
+        paths(state_dir, files, "proof").iter().find_map(|path| serde_json::from_slice(&std::fs::read(path).ok()?).ok())
     }
 
     fn store(&self, state_dir: &Path, files: &LoadedFiles) -> std::io::Result<()> {
-        paths(state_dir, files).iter().try_for_each(|path| store_json(state_dir, path, self))
+        paths(state_dir, files, "proof").iter().try_for_each(|path| store_json(state_dir, path, self))
     }
 
     /// Compares it with the present files.
@@ -93,6 +93,16 @@ impl LastProof {
 /// Takes note of a drill or a failover that has ended.
 pub(crate) fn record(files: &LoadedFiles, ended: &mut EndedRun, by: TestKind) {
     let run = ended.run.clone();
+    if let Some(node) = &ended.target {
+        let result = &ended.result;
+        failed_tests::edit(&ended.state_dir, files, |tests| match result.verdict {
+            Verdict::Completed | Verdict::Degraded => tests.note_success(node),
+            _ if result.is_unfit => {
+                drop(tests.drills.insert(node.clone(), result.why.clone().unwrap_or(failure_of(&run))))
+            }
+            _ => {}
+        });
+    }
     let proof = match (ended.result.verdict, ended.target.clone()) {
         (Verdict::Completed, Some(node)) if ended.result.has_answered => {
             let at = chrono::Utc::now().to_rfc3339_opts(chrono::SecondsFormat::Secs, true);

@@ -14,6 +14,7 @@ mod decision;
 pub(crate) mod devices;
 pub(crate) mod dry_run;
 pub(crate) mod execution;
+pub(crate) mod failed_tests;
 pub(crate) mod fencing;
 pub mod fleet;
 pub mod invocation;

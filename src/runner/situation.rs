@@ -2,7 +2,7 @@
 
 use super::clock::PlainClock;
 use super::login_prompts::{LoginPrompter, answers_from_environment};
-use super::readiness;
+use super::{failed_tests, readiness};
 use crate::load::{self, LoadedFiles};
 use crate::runner::reading::OnAnswer;
 use hawiz_control::precheck::{Precheck, Wanted, commands_of_advice};
@@ -56,7 +56,7 @@ impl Inquiry<'_> {
     pub fn examine(
         &self,
         situation: &mut Situation,
-        files: &LoadedFiles,
+        (files, state_dir): (&LoadedFiles, &Path),
         (seen, deadline): (&Inspection, Option<Duration>),
         fleet: &mut dyn NodeClient,
     ) {
@@ -64,8 +64,10 @@ impl Inquiry<'_> {
         let mut files = files.clone();
         files.is_only_shown = true;
         let nodes = &mut readiness::nodes(fleet);
-        Precheck { files: &files, nodes, seen, clock: &PlainClock, progress: self.progress, deadline }
-            .examine(situation, self.wanted);
+        failed_tests::edit(state_dir, &files, |failed| {
+            Precheck { files: &files, nodes, seen, clock: &PlainClock, progress: self.progress, deadline, failed }
+                .examine(situation, self.wanted)
+        });
     }
 }
 

@@ -16,6 +16,8 @@ pub struct Lag {
     /// The problem is the time, not a check that is false.
     pub exceeds_rpo: bool,
     pub is_zero: bool,
+    /// The problem is a drill that has failed.
+    pub needs_drill: bool,
 }
 
 impl Lag {
@@ -39,6 +41,7 @@ impl Lag {
             problem: if exceeds_rpo { beyond_rpo } else { problem.or(beyond_rpo) },
             exceeds_rpo,
             is_zero: known == Some(Duration::ZERO),
+            needs_drill: false,
         })
     }
 }

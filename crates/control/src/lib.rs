@@ -20,6 +20,7 @@
 //! | [`remainder`] | builds a plan from a run's remaining steps, or from its rollback |
 //! | [`setup`], [`removal`] | choose the runs of `setup all` and of `uninstall` |
 //! | [`certainty`] | whether a run will make a listed change |
+//! | [`failed_tests`] | the drills and checks that have failed, and still count |
 //! | [`lag`] | the replication lag of a standby |
 
 pub mod advice;
@@ -31,6 +32,7 @@ pub mod cluster;
 mod cost;
 pub mod data;
 pub mod diagnosis;
+pub mod failed_tests;
 pub mod lag;
 mod menu_numbers;
 pub mod precheck;

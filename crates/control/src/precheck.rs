@@ -6,6 +6,7 @@
 use crate::advice::Advice;
 use crate::clean_up::Remedy;
 use crate::data::Forecast;
+use crate::failed_tests::{DRILL, FailedTests};
 use crate::lag::Lag;
 use crate::resume::Direction;
 use crate::state::SystemState;
@@ -15,7 +16,7 @@ use hawiz_core::plan::{DATA, LookAnswer, OnFailure, Plan, Procedure};
 use hawiz_core::records::run_state::RunState;
 use hawiz_core::suggestion::SuggestedCommand as Command;
 use hawiz_engine::Clock;
-use hawiz_engine::inspect::{InspectOptions, Inspection, compare_facts, inspect_quickly};
+use hawiz_engine::inspect::{InspectOptions, Inspection, compare_facts, inspect_quickly, repeat_checks};
 use hawiz_playbook::planner::FailoverRequest;
 use std::time::Duration;
 
@@ -79,6 +80,8 @@ pub struct Precheck<'a, 'n> {
     pub progress: &'a dyn Fn(&Plan),
     /// For each check, if an operator waits. A check that is ended then refuses nothing.
     pub deadline: Option<Duration>,
+    /// What has passed since is removed.
+    pub failed: &'a mut FailedTests,
 }
 
 /// What `status` wants.
@@ -123,8 +126,12 @@ impl Precheck<'_, '_> {
         let is_quiet = situation.state().0 == SystemState::Ok && situation.record.is_some();
         let Some(active) = situation.active_node().filter(|_| is_quiet).map(String::from) else { return };
         let standbys = Vec::from_iter(situation.standbys().into_iter().map(String::from));
-        if situation.has_other_limits {
-            self.compare_limits(situation, &active, &standbys);
+        self.failed.note_success(&active);
+        if self.repeat_failed_tests(situation, &active) {
+            return;
+        }
+        if situation.differs_for_clients {
+            self.compare_for_clients(situation, &active, &standbys);
         }
         let way_to = |it: &Situation, node: &str| it.planned_failover_between(&active, node);
         let has_probe =
@@ -145,15 +152,38 @@ impl Precheck<'_, '_> {
             let is_firm = |refusal: &&Refusal| refusal.override_id.as_deref().is_none_or(|id| id == DATA);
             let is_target = standbys.contains(name) && situation.can_fail_over_to(name);
             if let Some(refusal) = way.refusal().filter(is_firm).filter(|_| is_target) {
-                let problem = format!("a failover to {name} would be refused: {}", refusal.why);
-                situation.remarks.push(problem.clone());
-                situation.nodes[at].lag.get_or_insert_with(Lag::default).problem = Some(problem);
+                situation
+                    .mark_not_ready(&name.clone(), format!("a failover to {name} would be refused: {}", refusal.why));
             }
         }
     }
 
+    /// Marks each node as not ready whose drill has failed, or whose checks still fail. Returns whether there is one.
+    fn repeat_failed_tests(&mut self, situation: &mut Situation, active: &str) -> bool {
+        for node in Vec::from_iter(situation.nodes.iter().map(|node| node.name.clone()).filter(|node| node != active)) {
+            if let Some(problem) = self.failed.drill_on(&node) {
+                situation.mark_not_ready(&node, problem).needs_drill = true;
+            } else if let Some(why) = self.refusal_by_failed_checks(situation, active, &node) {
+                situation.mark_not_ready(&node, format!("a failover to {node} would be refused: {why}"));
+            } else {
+                self.failed.checks.remove(&node);
+            }
+        }
+        situation.bad_lag().is_some()
+    }
+
+    fn refusal_by_failed_checks(&mut self, situation: &Situation, active: &str, node: &str) -> Option<String> {
+        let steps = self.failed.checks.get(node).filter(|checks| checks.from == active)?.steps.clone();
+        let request = FailoverRequest { from: Some(active.into()), to: Some(node.into()), unplanned: false };
+        let plan = self.files.plan_with(Procedure::Failover, None, Some(request), &[]).ok()?;
+        let refusal = repeat_checks(&plan, &steps, self.nodes.client, self.nodes.masker.clone()).into_iter().next();
+        // A change is refused by its guard.
+        let has_guard = plan.steps().any(|step| step.is_change() && steps.contains(&step.instance));
+        refusal.or_else(|| Some(has_guard.then(|| self.judge_plan(&plan, Vec::new(), situation))?.refusal?.why))
+    }
+
     /// Marks the standbys as not ready if the comparison of facts would refuse the failover to each of them.
-    fn compare_limits(&mut self, situation: &mut Situation, active: &str, standbys: &[String]) {
+    fn compare_for_clients(&mut self, situation: &mut Situation, active: &str, standbys: &[String]) {
         let mut problem_of = |node: &String| {
             let request = FailoverRequest { from: Some(active.into()), to: Some(node.clone()), unplanned: false };
             let plan = self.files.plan_with(Procedure::Failover, None, Some(request), &[]).ok()?;
@@ -162,10 +192,7 @@ impl Precheck<'_, '_> {
             Some((node.clone(), format!("a failover to {node} would be refused: {}", refusing.reason())))
         };
         for (name, problem) in standbys.iter().map(&mut problem_of).collect::<Option<Vec<_>>>().unwrap_or_default() {
-            situation.remarks.push(problem.clone());
-            for node in situation.nodes.iter_mut().filter(|node| node.name == name) {
-                node.lag.get_or_insert_with(Lag::default).problem = Some(problem.clone());
-            }
+            situation.mark_not_ready(&name, problem);
         }
     }
 
@@ -260,6 +287,9 @@ impl Precheck<'_, '_> {
         if let Some(refusal) = self.first_refusal(plan, &found, of_new_run, situation) {
             return Verdict::refused(refusal);
         }
+        if let Some(why) = self.failed.drill_of(plan).filter(|_| plan.lost_node().is_none()) {
+            return Verdict::refused(Refusal { override_id: Some(DRILL.into()), ..why.into() });
+        }
         let own_record = situation.record.as_ref().filter(|_| plan.procedure == Procedure::Activate);
         let forecast = Forecast {
             plan,
@@ -297,6 +327,16 @@ impl Precheck<'_, '_> {
         });
         let override_id = step.filter(|step| step.on_failure == OnFailure::Ask).map(|step| step.id.clone());
         Some(Refusal { why, cause: look.map(|look| look.evidence.clone()), remedy, override_id })
+    }
+}
+
+impl Situation {
+    fn mark_not_ready(&mut self, name: &str, problem: String) -> &mut Lag {
+        self.remarks.push(problem.clone());
+        let node = self.nodes.iter_mut().find(|node| node.name == name).expect("it is a node of this situation");
+        let lag = node.lag.get_or_insert_with(Lag::default);
+        lag.problem = Some(problem);
+        lag
     }
 }
 

@@ -213,8 +213,8 @@ pub struct Situation {
     pub has_other_setup: bool,
     /// A check of `status` is false, whether or not that changes the state.
     pub has_findings: bool,
-    /// The servers have different limits, so a comparison of their facts may refuse a failover.
-    pub has_other_limits: bool,
+    /// The servers have different limits or logins, so a comparison of their facts may refuse a failover.
+    pub differs_for_clients: bool,
     /// Other findings, a line each.
     pub remarks: Vec<String>,
     /// Another system has its name, or something that it owns.

@@ -74,7 +74,7 @@ impl Survey<'_> {
                 .any(|step| all_looks(step, |look| look.kind.checks_address())),
             has_other_setup: self.has_other_setup(files.playbook()),
             has_findings: !self.false_checks(files.playbook(), |_| true).is_empty(),
-            has_other_limits: self.has_other_limits(files.playbook()),
+            differs_for_clients: self.differs_for_clients(files.playbook()),
             alarms: self.alarms(files.playbook()),
             procedures: files.playbook().procedures.iter().map(|(name, _)| name.as_str().into()).collect(),
             has_roles: files.playbook().roles().is_some(),

@@ -20,7 +20,9 @@ pub use crate::nodes::needed::needed_nodes;
 use crate::run::preview;
 use crate::{GuardContext, LookRequest, LookResult, evidence, refusals};
 pub use data::{examine_data, probe};
-pub use effects::{ask_once, compare_facts, is_in_effect, missing_parts, missing_setup, passes_now, service_answer};
+pub use effects::{
+    ask_once, compare_facts, is_in_effect, missing_parts, missing_setup, passes_now, repeat_checks, service_answer,
+};
 use first_questions::{KnownAnswers, node_state, prepare, questions};
 use hawiz_core::mask::Masker;
 use hawiz_core::moving_address::Work;

@@ -167,6 +167,8 @@ pub struct RunResult {
     pub has_answered: bool,
     /// A rollback has ended with an active source, also if the undo of another step has failed.
     pub is_back: bool,
+    /// A drill has shown that its standby would not serve. Its sandbox was in order.
+    pub is_unfit: bool,
     /// The target, or without one the node that the last checks have found.
     pub node: Option<String>,
 }

@@ -10,6 +10,7 @@ use crate::load::{self, LoadedSite, System};
 use crate::runner::check_results::{check_table, comparisons, warnings_of};
 use crate::runner::data;
 use crate::runner::devices::Devices;
+use crate::runner::failed_tests;
 use crate::runner::last_check::LastCheck;
 use crate::runner::plans::{Planning, SystemPlan};
 use crate::runner::readiness::{nodes, observations, read_only_fleet};
@@ -119,6 +120,10 @@ fn examine(common: &GlobalArgs, system: SystemPlan, reading: Reading, is_strict:
         warnings.extend(found.warnings);
         notes.extend(found.notes);
         problems.extend(examination.lag());
+        failed_tests::edit(&state_dir, &files, |tests| {
+            tests.note_checks(plan, &inspection);
+            if plan.lost_node().is_some() { &mut warnings } else { &mut problems }.extend(tests.drill_of(plan));
+        });
         if let Some(planned) = examination.as_planned() {
             let others = planned.refused.iter().filter(|why| !problems.contains(why));
             warnings.extend(others.map(|why| format!("a planned failover would be refused: {why}")));

@@ -55,7 +55,8 @@ pub(super) fn run(site: &mut LoadedSite, drill: &DrillArgs) -> CommandResult {
     for (SystemPlan { files, loaded, fleet }, answer) in failover.systems.iter_mut().zip(answers) {
         let mut checks = objections::Failover {
             plan: loaded.plan.clone(),
-            site: files.site.clone(),
+            files: files.clone(),
+            state_dir: common.state_dir()?,
             fleet: fleet.take().map_or_else(|| readiness::read_only_fleet(common, loaded), Ok)?,
             overrides: parse_overrides(&answer.overrides)?,
         };
@@ -75,13 +76,13 @@ pub(super) fn run(site: &mut LoadedSite, drill: &DrillArgs) -> CommandResult {
     args.answer.overrides.clear();
     if args.dryrun {
         if let Some(Drill::Sandbox(sandbox)) = &mut last.loaded.plan.drill {
-            let found = objections::of_all(&mut failovers);
+            let found = objections::of_all(&mut failovers, true);
             (sandbox.refusals, sandbox.warnings) = (found.refusals, found.warnings);
         }
         last.fleet = failovers.pop().map(|failover| failover.fleet);
         return RunPlan::from(last).dry_run(common, &args);
     }
-    let objector = Some(Objector::new(move || objections::of_all(&mut failovers)));
+    let objector = Some(Objector::new(move || objections::of_all(&mut failovers, false)));
     let ended = RunPlan { objector, ..last.into() }.start(common, &args, TestKind::Drill)?;
     for mut run in ended.systems.into_iter().flatten() {
         failover.systems.iter().for_each(|system| last_proof::record(&system.files, &mut run, TestKind::Drill));

@@ -134,7 +134,7 @@ impl SystemStatus {
         let mut members = reachable_nodes(plan, &inspection);
         members.retain(|node| plan.proof.iter().any(|proof| proof.node == *node));
         hawiz_control::source_and_target::refuse_duplicate_nodes(&members, fleet)?;
-        inquiry.examine(&mut situation, files, (&inspection, reading.check_deadline), fleet);
+        inquiry.examine(&mut situation, (files, state_dir), (&inspection, reading.check_deadline), fleet);
         let (last_check, mut last_proof) = (LastCheck::load(state_dir, plan), LastProof::load(state_dir, files));
         if let Some(proof) =
             last_proof.as_mut().filter(|proof| reachable_nodes(plan, &inspection).contains(&proof.node))

@@ -394,8 +394,16 @@ impl Site {
         let mut situation = self.situation();
         self.outside_a_run(|plan, nodes| {
             let (seen, clock) = (&nodes.inspect(plan, true), &self.client());
-            Precheck { files: &&*self.system, nodes, seen, clock, progress: &|_| {}, deadline: None }
-                .examine(&mut situation, &commands_of_advice)
+            Precheck {
+                files: &&*self.system,
+                nodes,
+                seen,
+                clock,
+                progress: &|_| {},
+                deadline: None,
+                failed: &mut Default::default(),
+            }
+            .examine(&mut situation, &commands_of_advice)
         });
         situation.advice()
     }

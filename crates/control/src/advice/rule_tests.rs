@@ -14,6 +14,7 @@ const TABLE: &[(&str, &str, &str, &str)] = &[
     ("a bad pg_hba.conf, then a reboot",        "NS a-settings",              "failed start",       "failover --from a"),
     ("a changed password",                      "AN setup denied no-rejoin",  "refused login",      "setup all"),
     ("a changed password, then a power cut",    "?S denied",                  "lost node",          "status"),
+    ("a library that only one node has",        "AS failed-drill",            "failed drill",       "status"),
     ("max_connections raised, replay paused",   "AS lag-problem",             "standby not ready",  "status"),
     ("max_connections raised, then a power cut", "?S no-takeover",            "lost node",          "status"),
     ("the primary's volume fails",              "PS a-storage",               "failed storage",     "failover --from a"),

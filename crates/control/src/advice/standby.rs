@@ -8,6 +8,7 @@ use crate::choices::set_up_all;
 use crate::situation::{FailedStart, Node, Role};
 use hawiz_core::data::LinkState;
 use hawiz_core::plan::Procedure;
+use hawiz_core::suggestion::SuggestedCommand as Command;
 
 pub(super) struct StandbyRule {
     #[cfg_attr(not(test), expect(dead_code, reason = "the manual and the tests refer to a rule by its name"))]
@@ -56,6 +57,9 @@ pub(super) const STANDBY_RULES: &[StandbyRule] = &[
     rule("no standby",
         |_, node| node.is_no_standby(),
         Situation::rejoin_or_copy),
+    rule("failed drill",
+        |_, node| node.lag.as_ref().is_some_and(|lag| lag.needs_drill),
+        |it, node| vec![wait(format!("Correct the cause on {}", node.name)), it.drill_again(&node.name)]),
     rule("broken replication",
         |it, node| node.has_lag_problem() && it.failover_needs_rejoin_of(&node.name),
         Situation::make_standby),
@@ -102,6 +106,11 @@ impl Situation {
             Some(verdict) => verdict.refusal.is_none() && !verdict.changes_nothing,
             None => node.is_no_standby() || self.failover_needs_rejoin_of(&node.name),
         }
+    }
+
+    fn drill_again(&self, node: &str) -> Advice {
+        let to = if self.nodes.len() > 2 { format!(" --to {node}") } else { String::new() };
+        advice("Then test the failover again", Command::Other(format!("drill{to}"))).recommended_if(false)
     }
 
     fn set_up(&self, node: &Node) -> Advice {

@@ -131,9 +131,10 @@ pub(crate) fn situation(text: &str) -> Situation {
             "denied" => it.data.push(NodeData::read("b", "role standby\nlink denied")),
             "no-rejoin" => _ = it.verdicts.insert(it.command(Procedure::Rejoin, "b"), Verdict::refused(String::new())),
             "no-stop" => _ = it.verdicts.insert(Command::deactivate("a", None), Verdict::refused(String::new())),
-            "lag-problem" | "beyond-rpo" => {
+            "lag-problem" | "beyond-rpo" | "failed-drill" => {
                 let (problem, exceeds_rpo) = (Some(String::new()), word == "beyond-rpo");
-                it.nodes[1].lag = Some(Lag { problem, exceeds_rpo, ..Lag::default() });
+                it.nodes[1].lag =
+                    Some(Lag { problem, exceeds_rpo, needs_drill: word == "failed-drill", ..Lag::default() });
             }
             "needs-rejoin" => {
                 let refusal = Refusal { remedy: Some(it.command(Procedure::Rejoin, "b")), ..Refusal::default() };

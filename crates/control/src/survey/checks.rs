@@ -60,8 +60,8 @@ impl Survey<'_> {
         looks.filter(|look| look.answer == answer).filter(is_one).collect()
     }
 
-    pub(super) fn has_other_limits(&self, playbook: &Playbook) -> bool {
-        let all = self.checks_of_status(playbook, LookAnswer::Yes, |step| step.id() == "own-limits");
+    pub(super) fn differs_for_clients(&self, playbook: &Playbook) -> bool {
+        let all = self.checks_of_status(playbook, LookAnswer::Yes, |step| step.id() == "for-clients");
         playbook.has_shipped(Procedure::Status) && all.iter().any(|look| look.evidence != all[0].evidence)
     }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The ids of the stages that make the sandbox and that check the service in it. The activation is between them.
 pub const SANDBOX_STAGE: &str = "drill/sandbox";
 pub const COPY_STEP: &str = "drill/sandbox/copy";
+pub const BOOT_STEP: &str = "drill/sandbox/boot";
 pub const SERVICE_STAGE: &str = "drill/service";
 /// The exit codes of a command whose sandbox was ended: by its watchdog, and for another command of hawiz.
 pub const GONE: i32 = 198;

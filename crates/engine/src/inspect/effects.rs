@@ -179,6 +179,21 @@ pub fn missing_setup(plan: &Plan, is_active: bool, client: &mut dyn NodeClient, 
     missing(plan, client, masker, |step| step.on_failure != OnFailure::Continue && lasts(step))
 }
 
+/// Why these checks of a plan refuse it now. `steps`: their instances.
+pub fn repeat_checks(
+    plan: &Plan,
+    steps: &BTreeSet<String>,
+    client: &mut dyn NodeClient,
+    masker: Masker,
+) -> Vec<String> {
+    let is_wanted = |step: &&Step| !step.is_change() && steps.contains(&step.instance);
+    let mut stages = as_checks(plan, &plan.steps().filter(is_wanted).map(|step| &step.instance).collect());
+    for step in stages.iter_mut().flat_map(|stage| &mut stage.steps).filter(|step| steps.contains(&step.instance)) {
+        step.on_failure = OnFailure::Stop;
+    }
+    inspect_with(&only(plan, stages), client, InspectOptions { masker, ..InspectOptions::default() }).refused
+}
+
 /// The comparisons of facts in a plan, as they are now.
 pub fn compare_facts(plan: &Plan, client: &mut dyn NodeClient, masker: Masker) -> Vec<Comparison> {
     let compares = |step: &Step| matches!(&step.what, StepKind::Check(check) if check.comparison.is_some());

@@ -128,7 +128,7 @@ pub(crate) fn finish_run(cx: &mut Context, halt: Option<Halt>) -> RunResult {
     let has_answered = cx.run.position.has_target_answered && doubt.is_none();
     let is_source_active = cx.run.plan.source().is_some_and(|source| service.of(source) == Activity::Active);
     let is_back = verdict == Verdict::RolledBack || cx.run.state.undoing && is_source_active;
-    RunResult { verdict, exit, why, has_answered, is_back, node: cx.run.observed_node() }
+    RunResult { verdict, exit, why, has_answered, is_back, is_unfit: false, node: cx.run.observed_node() }
 }
 
 /// The planned source of a failover whose rollback has begun.

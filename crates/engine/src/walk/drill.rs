@@ -9,7 +9,7 @@ use crate::report::finish::steps_skipped;
 use crate::step::together;
 use crate::undo::temporary;
 use crate::{Context, EngineResult, Halt, RunResult};
-use hawiz_core::plan::drill::{COPY_STEP, SANDBOX_STAGE, SERVICE_STAGE, SandboxDrill};
+use hawiz_core::plan::drill::{BOOT_STEP, COPY_STEP, SANDBOX_STAGE, SERVICE_STAGE, SandboxDrill};
 use hawiz_core::plan::{LookPurpose, OF_SITE, Step, StepKind};
 use hawiz_core::problem::Exit;
 use hawiz_core::records::event::{Event, Outcome, Verdict};
@@ -51,7 +51,19 @@ fn objections(cx: &Context) -> Objections {
 
 pub(super) fn run_drill(cx: &mut Context, drill: &SandboxDrill) -> RunResult {
     let mut beside_copy = None;
-    let walked = walk(cx, &mut beside_copy).map_err(|halt| ended_from_outside(cx).unwrap_or(halt));
+    let walked = walk(cx, &mut beside_copy);
+    let from_outside = walked.is_err().then(|| ended_from_outside(cx)).flatten();
+    let has_booted = cx
+        .run
+        .plan
+        .steps()
+        .filter(|step| step.id == BOOT_STEP)
+        .any(|step| matches!(cx.run.state.outcome(&step.instance), Some(Outcome::Done | Outcome::Already)));
+    let is_unfit = has_booted
+        && from_outside.is_none()
+        && cx.nodes.silent.is_empty()
+        && matches!(walked, Err(Halt::NotReady(_) | Halt::Failed(_)));
+    let walked = walked.map_err(|halt| from_outside.unwrap_or(halt));
     temporary::undo_temporary_changes(cx, None);
     let has_verdict = cx.run.pending().is_none()
         && !matches!(walked, Err(Halt::Dry | Halt::Undo | Halt::Stopped(_) | Halt::Locked(_) | Halt::Taken(_)));
@@ -133,6 +145,7 @@ pub(super) fn run_drill(cx: &mut Context, drill: &SandboxDrill) -> RunResult {
         why,
         has_answered: has_answered && is_done,
         is_back: false,
+        is_unfit: is_unfit && verdict == Verdict::NotReady,
         node: cx.run.observed_node(),
     }
 }

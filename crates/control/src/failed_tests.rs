@@ -1,0 +1,52 @@
+//! The drills and the checks of a failover that have failed on this control host, and have not passed since.
+//!
+//! Invariant: a failed test makes its standby not ready. It never blocks an unplanned failover.
+
+use hawiz_core::plan::Plan;
+use hawiz_engine::inspect::Inspection;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The name with which `--override` accepts a failed drill.
+pub const DRILL: &str = "drill";
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct FailedTests {
+    /// By the standby: the cause. Only another drill or a failover can show that it is gone.
+    pub drills: BTreeMap<String, String>,
+    /// By the target. `status` repeats them.
+    pub checks: BTreeMap<String, FailedChecks>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FailedChecks {
+    pub from: String,
+    /// Instances of the steps that have refused.
+    pub steps: BTreeSet<String>,
+}
+
+impl FailedTests {
+    /// What speaks against the target of this failover.
+    pub fn drill_of(&self, failover: &Plan) -> Option<String> {
+        self.drill_on(failover.target.as_deref().filter(|_| failover.source().is_some())?)
+    }
+
+    pub(crate) fn drill_on(&self, node: &str) -> Option<String> {
+        self.drills.get(node).map(|why| format!("the last drill on {node} failed: {why}"))
+    }
+
+    /// Takes note of an inspection of a whole planned failover.
+    pub fn note_checks(&mut self, failover: &Plan, found: &Inspection) {
+        let (Some(from), Some(to), None) = (failover.source(), &failover.target, failover.lost_node()) else { return };
+        let steps = BTreeSet::from_iter(found.refusing_steps.values().cloned());
+        match steps.is_empty() {
+            true => self.checks.remove(to),
+            false => self.checks.insert(to.clone(), FailedChecks { from: from.into(), steps }),
+        };
+    }
+
+    /// The service has answered on this node, in a drill or really.
+    pub fn note_success(&mut self, node: &str) {
+        self.drills.remove(node);
+    }
+}
