@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Names the session that holds a lock. The process list shows only those that wait for it.
 
 # _my_sessions CONDITION: prints `ID USER` of the other clients. One that waits for a lock is no cause, unless it is taking the global one.
@@ -31,6 +32,17 @@ _my_blocker() {
       else if (NR) print "one of the sessions " list (NR > 5 ? " and " NR - 5 " more" : "") " holds " what " on " node ". End the backup or the job that has taken it"
       else print "a session that hawiz cannot identify holds " what " on " node ". End the backup or the job that has taken it"
     }'
+}
+
+# _my_end_blockers: ends and names the sessions that may hold a lock for which the replication waits.
+_my_end_blockers() {
+  local kind id user
+  kind=$(sql "select if(state like 'Waiting for table%', 'table', 'global') from information_schema.processlist
+    where user = 'system user' and state rlike '^Waiting for (table.*|backup|global read|commit) lock' limit 1") || return
+  [ -n "$kind" ] || return 0
+  _my_lock_holders "$kind" | while read -r id user; do
+    if sql "kill $id" 2>/dev/null; then echo "note: ended session $id of $user, which may have held up the replication" >&2; fi
+  done
 }
 
 # _my_semi_remedy: prints how commits stop waiting for a semi-synchronous standby.

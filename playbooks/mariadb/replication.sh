@@ -413,10 +413,10 @@ _my_how_to_apply() {
  relay_log_pos = ${link_relay_place:-$(my_field Relay_Log_Pos "$1")}; $my_x."
 }
 
-# my_await_applied: waits for my_applied, as long as the replication runs.
+# my_await_applied [FUNCTION]: waits for my_applied, as long as the replication runs. Calls the function once a second.
 my_await_applied() {
   until my_applied; do
-    [ $? = 1 ] && _my_apply_freely || return 1
+    [ $? = 1 ] && _my_apply_freely && "${1:-true}" || return 1
   done
 }
 

@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Tells why a member of the group has failed, and brings the group back after a move that has failed.
 
 # _pm_failures: prints `NODE RESOURCE EXIT-CODE TEXT` for each failed action that Pacemaker has recorded.
@@ -31,6 +32,16 @@ _pm_explain_stop() {
 # _pm_explain_failures: the same without the standby modes.
 _pm_explain_failures() {
   _pm_explain_stop | awk '$2 " " $3 " " $4 != "is on standby."'
+}
+
+# _pm_has_no_lasting_failure: also names the failures from which Pacemaker has recovered, as `crm_mon` does.
+_pm_has_no_lasting_failure() {
+  local lasting failures
+  _pm_holds >/dev/null 2>&1 || _node_skip "the active node checks it"
+  lasting=$(_pm_explain_failures) && failures=$(_pm_failures) || return 126
+  [ -z "$lasting" ] || { printf '%s\n' "$lasting" | _pm_one_line; return 1; }
+  [ -z "$failures" ] || printf '%s\n' "$failures" |
+    awk '{ print "WARNING: " $2 " has failed on " $1 " (" substr($0, length($1 $2 $3) + 4) ")" }' | _pm_one_line
 }
 
 # _pm_one_line: joins the lines of its input, because hawiz shows one line of a check.

@@ -70,7 +70,7 @@ _pg_setting_query() {
     from pg_settings where pending_restart
     union all select concat_ws(chr(9), 'warning secret', 'setting ' || lower(name), translate(setting, E'\t\n\r', '   '),
       'give it one value on both nodes')
-    from pg_file_settings where applied and name ~ '[.]' and lower(name) not in (select lower(name) from pg_settings)"
+    from pg_file_settings where applied and name ~ '[.]' and name !~ '^hawiz[.]' and lower(name) not in (select lower(name) from pg_settings)"
 }
 
 # _pg_role_query POSITION: prints a query for what belongs to the role of the primary.

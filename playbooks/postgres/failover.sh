@@ -84,11 +84,8 @@ _pg_lag_is_acceptable() {
 
 # _pg_will_have_sync_standbys: fails if this node, as the primary, would wait for a synchronous standby that it does not get.
 _pg_will_have_sync_standbys() {
-  waits=$(sql "select current_setting('synchronous_standby_names')
-    where $(_pg_server_value "'synchronous_commit'") !~* '^(off|local|false|no|0)$'")
-  names=$(printf '%s\n' "$all_pg_former_role" | while read -r other role; do
-    case $other,$role in "$to",*) ;; *,primary | *,standby) _pg_value "$other" "$all_pg_standby_names" ;; esac
-  done)
+  waits=$(_pg_awaited_standbys)
+  names=$(_pg_future_standbys)
   _pg_sync_is_met "$waits" "$names" && exit 0
   case $(_pg_value "$from" "$all_pg_standby_names") in *,*)                 # it has no name yet
     own=$(there "$from_address" "SHOW synchronous_standby_names") || own=
@@ -115,6 +112,7 @@ _pg_note_loss() {
   last=$(sql "select coalesce(pg_last_xact_replay_timestamp()::timestamptz(0)::text, 'before ' || pg_postmaster_start_time()::timestamptz(0))")
   echo "committed $last"
   _pg_note_unlogged
+  _pg_note_waiting_commits
   for other in $all; do
     if [ "$other" = "$from" ] || [ -n "$(_pg_value "$other" "$all_pg_former_role")" ]; then continue; fi
     echo "note: $other does not answer. It may have commits that $to lacks, also synchronous ones" >&2

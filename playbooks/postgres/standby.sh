@@ -369,13 +369,30 @@ _pg_is_not_frozen() {
 
 # _pg_replay_obstacle: prints which queries hold up the replay, with the remedy.
 _pg_replay_obstacle() {
-  sql "select 'queries hold up the replay. To end them: select pg_terminate_backend(p) from unnest(array['
-      || string_agg(q.pid::text, ', ') || ']) p'
-    from pg_stat_activity s, pg_stat_activity q where s.backend_type = 'startup' and q.backend_type = 'client backend'
+  sql "select 'queries hold up the replay (' || string_agg(distinct usename, ', ') || '). To end them: select pg_terminate_backend(p) from unnest(array['
+      || string_agg(pid::text, ', ') || ']) p' from ($(_pg_blocking_readers)) q"
+}
+
+# _pg_blocking_readers: prints a query for their sessions.
+_pg_blocking_readers() {
+  echo "select q.pid, q.usename, q.datname from pg_stat_activity s, pg_stat_activity q
+    where s.backend_type = 'startup' and q.backend_type = 'client backend'
       and q.pid <> pg_backend_pid() and case when s.wait_event_type = 'Lock' then q.pid in (select h.pid from pg_locks w, pg_locks h
           where w.pid = s.pid and not w.granted and h.granted
             and ((h.database, h.relation) = (w.database, w.relation) or h.virtualxid = w.virtualxid))
         else s.wait_event ~* '^(RecoveryConflict|BufferPin)' and q.backend_xmin is not null end"
+}
+
+# _pg_replay_has_ended: whether it is complete, or somebody has paused it.
+_pg_replay_has_ended() { (_pg_replay_is_complete) || [ "$(sql 'select pg_is_wal_replay_paused()')" = t ]; }
+
+# _pg_replay_despite_readers: ends and names each such session until then.
+_pg_replay_despite_readers() {
+  until _pg_replay_has_ended >/dev/null; do
+    sql "with q as materialized ($(_pg_blocking_readers)) select 'note: ended session ' || pid || ' of ' || usename || ' in ' || datname
+      || ', which held up the replay' from q where pg_terminate_backend(pid)" >&2 || return
+    sleep 0.1
+  done
 }
 
 # _pg_replays_freely: fails if queries hold up the replay for two seconds. A
@@ -419,9 +436,7 @@ _pg_tell_commit_obstacle() {
 }
 
 # _pg_way_to_commit: prints how a primary commits without its synchronous standbys.
-_pg_way_to_commit() {
-  echo "turn off synchronous replication: psql -c \"alter system set synchronous_standby_names = ''\" -c 'select pg_reload_conf()'"
-}
+_pg_way_to_commit() { echo "suspend the wait: hawiz run suspend-sync --on $node"; }
 
 # _pg_lock_holders: prints who holds up the writes that wait for a table lock, and what ends that. A session that waits itself, such as
 # an ALTER TABLE behind a backup, is not the cause. A prepared transaction has the process id 0.

@@ -84,7 +84,7 @@ _sv_reaches_its_application() {
   _sv_is_here >/dev/null || _node_skip "$name does not run here"
   sv_code=$(curl -q -gsk --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "$sv_url" 2>/dev/null) || _node_skip "curl gets no answer from $sv_url"
   case $sv_code in 502 | 503 | 504) ;; *) return 0 ;; esac
-  echo "$sv_url answers with $sv_code. To make that an outage, give the site file a \`url\` in [service]" >&2
+  echo "default site: $sv_url answers with $sv_code. If no client uses it: accept = [\"default site\"]" >&2
   return 1
 }
 

@@ -209,6 +209,8 @@ pub struct Situation {
     pub record: Option<SystemRecord>,
     /// What the false checks with `alarm = true` have printed.
     pub alarms: Vec<String>,
+    /// The remedies of the false checks of `status`, each with its node. `setup` is not among them.
+    pub repairs: Vec<(Remedy, String)>,
     /// A node was set up for another site file, or not at all.
     pub has_other_setup: bool,
     /// A check of `status` is false, whether or not that changes the state.

@@ -76,6 +76,7 @@ impl Survey<'_> {
             has_findings: !self.false_checks(files.playbook(), |_| true).is_empty(),
             differs_for_clients: self.differs_for_clients(files.playbook()),
             alarms: self.alarms(files.playbook()),
+            repairs: self.repairs(files.playbook()),
             procedures: files.playbook().procedures.iter().map(|(name, _)| name.as_str().into()).collect(),
             has_roles: files.playbook().roles().is_some(),
             system: plan.part_name().map(String::from),
@@ -157,6 +158,10 @@ impl Survey<'_> {
         situation.has_conflict = !conflicts.is_empty();
         situation.remarks.extend(conflicts.into_iter().map(|conflict| conflict.why));
         situation.remarks.extend(neighbours::left_behind(plan, &records));
+        // Before the first setup, much is still missing.
+        if plan.exclusive && situation.state().0 == SystemState::Ok && situation.record.is_some() {
+            self.find_faults(&mut situation, files);
+        }
         if plan.exclusive && situation.state().0 == SystemState::Ok {
             self.find_unchecked(&mut situation, files.playbook());
         }

@@ -27,6 +27,7 @@ const TABLE: &[(&str, &str, &str, &str)] = &[
     ("killed, and read-only after its restart", "NS",                         "dead service",       "activate --on a"),
     ("the primary's disk is full",              "AS down full",               "dead service",       "status"),
     ("the semi-synchronous standby is lost",    "A? down whole",              "no answer from a complete node", "status"),
+    ("the same, with a remedy",                 "A? down whole repair",       "no answer from a complete node", "run suspend-sync --on a"),
     ("the same, and it is back",                "AN down whole",              "no answer from a complete node", "run rejoin --on b"),
     ("an errant transaction, then a power cut", "?N no-takeover",             "lost node",          "status"),
     ("stopped appliers, then a power cut",      "?S stopped-link",            "lost node",          "status"),

@@ -2,7 +2,7 @@
 //!
 //! Invariant: `docs/reference/wizard.md` has the same rules in the same order.
 
-use super::{Advice, CORRECT, Rank, advice, wait};
+use super::{Advice, CORRECT, Rank, advice, ranked, wait};
 use crate::Situation;
 use crate::state::SystemState::{self, *};
 use hawiz_core::plan::Procedure;
@@ -89,7 +89,7 @@ pub(super) const RULES: &[Rule] = {
             |_| vec![super::prepare_failover()]),
         rule("failed check", Service,
             |it| it.is(ServiceUnknown) || it.is(CheckFailed),
-            |_| vec![wait(CORRECT)]),
+            |it| ranked(it.remedies_of_checks(), CORRECT)),
         rule("node of a stopped run", Service,
             |it| (it.is(UnfinishedRun) || it.is(PeerUnknown))
                 && it.source().is_some()

@@ -7,6 +7,7 @@ use crate::precheck::Verdict;
 use crate::situation::Role;
 use hawiz_core::data::{self, LinkState, Relation};
 use hawiz_core::plan::{Procedure, Reach};
+use hawiz_playbook::playbook::Remedy;
 
 /// More nodes are not examined as targets.
 const MAX_TARGETS: usize = 5;
@@ -45,8 +46,16 @@ impl Situation {
     /// An activation would change nothing. A server that runs may only be overloaded.
     pub(super) fn unblock_or_leave(&self, node: &str) -> Vec<Advice> {
         let ways = self.ways_from(node, &format!("If {node} cannot be repaired"));
-        let ways = Vec::from_iter(ways.into_iter().map(|way| way.recommended_if(false)));
-        ranked(ways, format!("Correct what makes the check of the service fail on {node}"))
+        let ways = self.remedies_of_checks().into_iter().chain(ways.into_iter().map(|way| way.recommended_if(false)));
+        ranked(ways.collect(), format!("Correct what makes the check of the service fail on {node}"))
+    }
+
+    pub(super) fn remedies_of_checks(&self) -> Vec<Advice> {
+        let candidate = |(remedy, node): &(Remedy, String)| {
+            let purpose = self.labels.get(&remedy.procedure).map_or(format!("Repair {node}"), String::clone);
+            self.candidate(purpose, self.command_of_remedy(remedy.clone(), node))
+        };
+        self.repairs.iter().map(candidate).collect()
     }
 
     /// No start can succeed there. The failover stops what is left of the server, and needs none of its files.

@@ -10,6 +10,7 @@ use hawiz_core::data::{Finding, NodeData, Relation};
 use hawiz_core::plan::Reach;
 use hawiz_core::plan::{LookAnswer, ServiceAnswer};
 use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord};
+use hawiz_playbook::playbook::Remedy;
 
 /// The roles of `a` and `b` as letters, then words for the rest. The record names `a`.
 pub(crate) fn situation(text: &str) -> Situation {
@@ -111,6 +112,7 @@ pub(crate) fn situation(text: &str) -> Situation {
                 let loss = Some(Finding { relation: Some(Relation::Behind), ..Finding::stated("a", String::new()) });
                 it.verdicts.insert(Command::failover(Some("a"), None, false), Verdict { loss, ..Verdict::default() });
             }
+            "repair" => it.repairs.push((Remedy { procedure: "suspend-sync".into(), inputs: Vec::new() }, "a".into())),
             "other-setup" => it.has_other_setup = true,
             "finding" => it.has_findings = true,
             "clone" => it.procedures.push(Procedure::Clone),

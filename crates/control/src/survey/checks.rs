@@ -2,17 +2,28 @@
 //! playbooks.
 
 use super::Survey;
-use crate::Situation;
+use crate::{Plans, Situation};
 use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure};
 use hawiz_core::records::event::LookTaken;
 use hawiz_core::records::redundancy::MemberState;
 use hawiz_engine::inspect::Inspection;
-use hawiz_playbook::playbook::{Playbook, Step as PlaybookStep};
+use hawiz_playbook::playbook::{OnFailure, Playbook, Remedy, Step as PlaybookStep};
 
 /// Whether this alarm says that the service has changed since `setup`. Its node can still serve.
 fn is_due_update(playbook: &Playbook, step: &PlaybookStep) -> bool {
     let names_setup = step.remedy.as_ref().is_some_and(|remedy| remedy.value == "setup");
     playbook.has_shipped(Procedure::Status) && step.alarm && step.id() != "set-up" && names_setup
+}
+
+fn describe(look: &LookTaken) -> String {
+    match look.evidence.as_str() {
+        "" => format!("the check `{}` failed on {}", look.title, look.node),
+        evidence => evidence.into(),
+    }
+}
+
+fn has_repair(step: &PlaybookStep) -> bool {
+    step.remedy.as_ref().is_some_and(|remedy| remedy.value != "setup")
 }
 
 impl Survey<'_> {
@@ -32,6 +43,17 @@ impl Survey<'_> {
         situation.remarks.extend(alarms.iter().map(describe));
         situation.is_unreadable =
             !alarms.is_empty() || situation.members.iter().any(|member| member.state == MemberState::Unknown);
+    }
+
+    /// A false check that hawiz ships is a fault, also if it stops no run: a guard that fails, another manager, a slot that fills the
+    /// disk. It decides only the state of a system that has no other fault, whose consequence it may be.
+    pub(super) fn find_faults(&self, situation: &mut Situation, files: &dyn Plans) {
+        let playbook = files.playbook();
+        let is_optional = |step: &PlaybookStep| {
+            step.on_failure == Some(OnFailure::Continue) && playbook.shipped_at(&step.name.span).is_some()
+        };
+        let faults = self.false_checks(playbook, is_optional).into_iter().map(describe);
+        situation.alarms.extend(faults.filter(|fault| !files.site().accepts_warning(fault)));
     }
 
     /// The false checks of `status` among these steps of the playbook.
@@ -66,11 +88,17 @@ impl Survey<'_> {
     }
 
     pub(super) fn alarms(&self, playbook: &Playbook) -> Vec<String> {
-        let describe = |look: &LookTaken| match look.evidence.as_str() {
-            "" => format!("the check `{}` failed on {}", look.title, look.node),
-            evidence => evidence.into(),
-        };
         self.false_checks(playbook, |step| step.alarm).into_iter().map(describe).collect()
+    }
+
+    pub(super) fn repairs(&self, playbook: &Playbook) -> Vec<(Remedy, String)> {
+        let remedy = |look: &LookTaken| {
+            let step = self.plan.steps().find(|step| step.instance == look.step)?;
+            Some((playbook.remedy_of(&step.id)?, look.node.clone()))
+        };
+        let mut all = Vec::from_iter(self.false_checks(playbook, has_repair).into_iter().filter_map(remedy));
+        all.dedup_by(|one, other| one.0.procedure == other.0.procedure);
+        all
     }
 
     pub(super) fn has_other_setup(&self, playbook: &Playbook) -> bool {
@@ -79,7 +107,7 @@ impl Survey<'_> {
     }
 
     pub(super) fn has_obstacle(&self, playbook: &Playbook, node: &str) -> bool {
-        let is_obstacle = |step: &PlaybookStep| step.alarm && !is_due_update(playbook, step);
+        let is_obstacle = |step: &PlaybookStep| step.alarm && !is_due_update(playbook, step) && !has_repair(step);
         self.false_checks(playbook, is_obstacle).iter().any(|look| look.node == node)
     }
 
