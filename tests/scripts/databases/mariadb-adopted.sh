@@ -181,9 +181,15 @@ case_a_copy_keeps_the_former_data_aside() {
 
 case_a_dead_server_on_a_host_that_is_up_is_replaced() {
   once begin_on_b
+  sql a "lock tables app.account read; do sleep(600)" &
+  await is a "select count(*) from information_schema.processlist where state = 'User sleep'" 1
+  sql b "update app.account set cents = 7"
+  await is a "select count(*) from information_schema.processlist where state = 'Waiting for table metadata lock'" 1
   kill -9 "$(cat "$dir/b/pid")"
   while sql b "do 0"; do sleep 0.1; done
   refused 0 "a has not received is lost. The data on a is at most" failover --to a --yes
+  grep "ended session" "$dir/refused"
+  is a "select cents from app.account" 7
   grep -qF "do not run on a" "$dir/refused"
   ip neigh flush dev br0
   put 1000001

@@ -73,6 +73,7 @@ case_what_a_failover_would_lose_refuses_it() {
   until psql -Xqw -h "$(address a)" -U shop -c "" 2>/dev/null; do sleep 0.05; done
   psql -Xqw -h "$(address a)" -U shop -c "select pg_sleep(600)" >/dev/null 2>&1 &
   until [ "$(at a "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]; do sleep 0.05; done
+  refused 4 "access of shop to postgres" status
   refused 4 "unlogged table postgres.public.basket" failover --to b --yes
   grep "access of shop to postgres from 10.99.0.1" "$dir/refused"
   grep "unlogged sequence postgres.public.ticket" "$dir/refused"
@@ -284,6 +285,40 @@ case_the_empty_cluster_of_the_same_image_is_stopped_and_replaced() {
   refused 4 "its cluster is empty" run rejoin --on b --yes --answers "$dir/answers.toml"
   typed clone/copy-the-primary-to-target b run clone --on b --yes
   [ "$(at b "select sum(n) from t")" = "$(at a "select sum(n) from t")" ]
+}
+
+case_a_reader_and_a_lost_synchronous_standby_do_not_prolong_an_outage() {
+  once adopt
+  begin_on a
+  at b "alter system set max_standby_streaming_delay = -1"
+  for node in a b; do
+    at "$node" "alter system set synchronous_standby_names = '*'"
+    at "$node" "select pg_reload_conf()"
+  done
+  at b "select pg_sleep(600), count(*) from t" >/dev/null 2>&1 &
+  until [ "$(at b "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]; do sleep 0.05; done
+  at a "alter table t alter n set default 1"
+  until [ "$(at b "select wait_event_type from pg_stat_activity where backend_type = 'startup'")" = Lock ]; do sleep 0.05; done
+  stop a immediate
+  in_net a ip addr del "$vip/24" dev eth0
+  cut_off a
+  refused 8 "commits on b will wait for a synchronous standby" failover --from a --unplanned --attest a --yes
+  grep "ended session" "$dir/refused"
+  primary=b
+  ip neigh flush dev br0
+  refused 4 "hawiz run suspend-sync --on b" status
+  refused 4 "suspend-sync/suspend" run suspend-sync --on b --yes
+  typed suspend-sync/suspend b run suspend-sync --on b --yes
+  at b "insert into t values (7)"
+
+  connect a
+  typed rejoin/rewind-target a settle --yes
+  [ "$(at b "select current_setting('synchronous_standby_names'), sync_state from pg_stat_replication")" = "*|sync" ]
+  hz status
+  for node in a b; do
+    at "$node" "alter system reset synchronous_standby_names"
+    at "$node" "select pg_reload_conf()"
+  done
 }
 
 case_a_server_of_patroni_is_left_alone() {
