@@ -98,6 +98,7 @@ _sv_link_targets() {
 # Its configuration includes a file of /etc/NAME, or names /usr/share/NAME or /var/lib/NAME.
 _sv_hosted_folders() {
   local folder
+  # shellcheck disable=SC2016 # It is a program of awk.
   _sv_read_settings '
     function found(path) { sub(/.*\//, "/etc/", path); if (!seen[path]++) print path }
     function setting(line) { each(line, "/(usr/share|var/lib)/[-_A-Za-z0-9]+") }

@@ -90,7 +90,8 @@ hz_held() { # true if another process can write to one of the files; hz_o is its
       # The session that passes the output on only reads it: its flags end with 0.
       hz_y=
       { read -r hz_y && read -r hz_y; } <"$hz_x/fdinfo/${hz_o##*/}"
-      case $hz_y in *0) ;; *) return 0 ;; esac
+      # Flags that cannot be read now are read again next time.
+      case $hz_y in *0) ;; '') hz_o= && return 0 ;; *) return 0 ;; esac
     done
   done
   hz_o=

@@ -59,7 +59,7 @@ case ${1-} in
   watch) watch ;;
   compare) compare_and_open ;;
   restart-watch) stop_helper "$watcher"; start_watcher ;;
-  reach) [ "${2-}" = lately ] && has_reached_lately || reach ;;
+  reach) if [ "${2-}" != lately ] || ! has_reached_lately; then reach; fi ;;
   release) release_lock; note_normal_stop ;;
   stopping) stopping ;;
   wait) wait_for_peers ;;

@@ -47,7 +47,7 @@ note_reach() {
   waited=0 noted_epoch=$epoch
   for refusal in "$channels"/refusal.*; do [ ! -e "$refusal" ] || return 0; done
   # A silent node must not delay the next question.
-  (if (channels=''; reach) 2>/dev/null; then read_record >"$channels/reached"; else rm -f "$channels/reached"; fi &)
+  (if (unset channels; reach) 2>/dev/null; then read_record >"$channels/reached"; else rm -f "$channels/reached"; fi &)
 }
 
 # A run may have changed the nodes since.
