@@ -39,8 +39,12 @@ _my_end_blockers() {
   local kind id user
   kind=$(sql "select if(state like 'Waiting for table%', 'table', 'global') from information_schema.processlist
     where user = 'system user' and state rlike '^Waiting for (table.*|backup|global read|commit) lock' limit 1") || return
-  [ -n "$kind" ] || return 0
-  _my_lock_holders "$kind" | while read -r id user; do
+  {
+    [ -z "$kind" ] || _my_lock_holders "$kind"
+    _my_sessions "id in (select b.trx_mysql_thread_id from information_schema.innodb_lock_waits
+      join information_schema.innodb_trx b on b.trx_id = blocking_trx_id join information_schema.innodb_trx w on w.trx_id = requesting_trx_id
+      join information_schema.processlist r on r.id = w.trx_mysql_thread_id and r.user = 'system user')"
+  } | while read -r id user; do
     if sql "kill $id" 2>/dev/null; then echo "note: ended session $id of $user, which may have held up the replication" >&2; fi
   done
 }

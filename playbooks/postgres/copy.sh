@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Rewinds a node, or replaces its data by a copy of the primary's.
 #
 # The node's own files stay: all in the data directory that is not PostgreSQL's
@@ -509,9 +510,20 @@ _pg_try_rewind() { rewind --dry-run --progress 2>&1 | sed '/rewinding from last 
 _pg_can_be_rewound() {
   if _pg_up; then _node_skip "the server is running"; fi
   said=$(_pg_try_rewind)
-  case $said in *"no rewind required"* | *"rewinding from last common"* | *"shut down cleanly"*) return 0 ;; esac
+  case $said in
+    *"no rewind required"* | *"shut down cleanly"*) return 0 ;;
+    *"rewinding from last common"*) _pg_note_rewound_commits "$said"; return 0 ;;
+  esac
   printf '%s\n' "it cannot be rewound ($(printf '%s\n' "$said" | tail -n 1)). To copy the primary: hawiz run clone --on $target" >&2
   return 1
+}
+
+# _pg_note_rewound_commits OUTPUT: tells what the rewind gives up, by that dry run.
+_pg_note_rewound_commits() {
+  local fork mine
+  fork=$(printf '%s\n' "$1" | sed -n 's/.*diverged at WAL location \([^ ]*\) .*/\1/p')
+  [ -n "$fork" ] && mine=$(_pg_position) || return 0
+  echo "note: the rewind discards $node's $(_pg_commits_since "${mine%%:*}" "$fork" "timeline ${mine%%:*}")" >&2
 }
 
 # _pg_primary_can_spare: fails if the primary's commits would wait for this standby during a copy.

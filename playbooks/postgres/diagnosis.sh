@@ -8,8 +8,13 @@ _pg_own_commits() {
   pg_x=${pg_mine#*:}
   pg_place="timeline ${pg_mine%%:*}, up to ${pg_x%%:*}"
   if [ -z "$pg_fork" ]; then echo "$pg_place; no promotion shows where the nodes diverged"; return 0; fi
-  _pg_dump_wal 20 "${pg_mine%%:*}" "$(_pg_bytes "${pg_fork#*=}")" -r Transaction 2>&1 |
-    awk -v "place=$pg_place" -v "fork=${pg_fork#*=}" '
+  _pg_commits_since "${pg_mine%%:*}" "${pg_fork#*=}" "$pg_place"
+}
+
+# _pg_commits_since TIMELINE LSN PLACE: prints their number, and the time of the last one.
+_pg_commits_since() {
+  _pg_dump_wal 20 "$1" "$(_pg_bytes "$2")" -r Transaction 2>&1 |
+    awk -v "place=$3" -v "fork=$2" '
       match($0, /desc: COMMIT [-0-9]+ [:0-9]+/) { count++; last = ", the last one at " substr($0, RSTART + 13, RLENGTH - 13) }
       /error in WAL record|could not find a valid record/ { is_whole = 1 }
       END {

@@ -82,6 +82,15 @@ _pg_lag_is_acceptable() {
   [ "$lag" -le $((max_lag * 1048576)) ]
 }
 
+# _pg_warn_of_long_transactions: names those that have written and are older than ten seconds, such as a migration.
+_pg_warn_of_long_transactions() {
+  pg_is primary >/dev/null 2>&1 || _node_skip "$node is not the primary"
+  sql "select 'warning: the stop rolls back the transaction of ' || usename || ' in ' || datname || ' (session ' || pid || '), which began '
+      || date_trunc('second', now() - xact_start) || ' ago'
+    from pg_stat_activity where backend_type = 'client backend' and backend_xid is not null and xact_start < now() - interval '10 s'
+    order by xact_start limit 5" >&2 || _node_skip "the server does not answer"
+}
+
 # _pg_will_have_sync_standbys: fails if this node, as the primary, would wait for a synchronous standby that it does not get.
 _pg_will_have_sync_standbys() {
   waits=$(_pg_awaited_standbys)

@@ -182,8 +182,9 @@ case_a_copy_keeps_the_former_data_aside() {
 case_a_dead_server_on_a_host_that_is_up_is_replaced() {
   once begin_on_b
   sql a "lock tables app.account read; do sleep(600)" &
-  await is a "select count(*) from information_schema.processlist where state = 'User sleep'" 1
-  sql b "update app.account set cents = 7"
+  sql a "begin; select count(*) from app.written lock in share mode; do sleep(600)" &
+  await is a "select count(*) from information_schema.processlist where state = 'User sleep'" 2
+  sql b "update app.account set cents = 7; insert into app.written values (1000000)"
   await is a "select count(*) from information_schema.processlist where state = 'Waiting for table metadata lock'" 1
   kill -9 "$(cat "$dir/b/pid")"
   while sql b "do 0"; do sleep 0.1; done

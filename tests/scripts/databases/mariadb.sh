@@ -334,11 +334,12 @@ case_a_standby_that_lags_replaces_a_lost_primary() {
 
   say "a lags: it does not get the address, and hawiz stops waiting when the replication stops"
   : >"$dir/refused"
-  { until grep -q "change: Wait until a" "$dir/refused"; do [ -e "$dir/refused" ] || exit; sleep 0.1; done
+  { until grep -q "change: Let a apply" "$dir/refused"; do [ -e "$dir/refused" ] || exit; sleep 0.1; done
     sql a "kill $(sql a "select id from information_schema.processlist where command = 'Slave_SQL'")"; } &
   refused 6 "it does not apply what it has received" failover --from b --to a --unplanned --attest b --yes
   [ -z "$(in_net a ip -o addr show to "$vip")" ]
-  sql a "kill $blocker; start slave sql_thread"
+  sql a "kill $blocker" || : hawiz has ended it
+  sql a "start slave sql_thread"
 
   say "the promotion fails: a has the address, but takes no writes until the run is resumed"
   mkdir "$dir/a/conf.d/hawiz.cnf.hawiz-new"

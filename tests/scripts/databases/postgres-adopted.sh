@@ -73,7 +73,7 @@ case_what_a_failover_would_lose_refuses_it() {
   until psql -Xqw -h "$(address a)" -U shop -c "" 2>/dev/null; do sleep 0.05; done
   psql -Xqw -h "$(address a)" -U shop -c "select pg_sleep(600)" >/dev/null 2>&1 &
   until [ "$(at a "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]; do sleep 0.05; done
-  refused 4 "access of shop to postgres" status
+  refused 4 "a failover to b would be refused" status
   refused 4 "unlogged table postgres.public.basket" failover --to b --yes
   grep "access of shop to postgres from 10.99.0.1" "$dir/refused"
   grep "unlogged sequence postgres.public.ticket" "$dir/refused"
@@ -82,6 +82,14 @@ case_what_a_failover_would_lose_refuses_it() {
   hz activate --on a --yes
   at a "drop table basket; drop sequence ticket; select pg_terminate_backend(pid) from pg_stat_activity where usename = 'shop'"
   refused 4 "not ready: \`pg_hba.conf rule host postgres shop samenet" check failover --to b --strict
+}
+
+case_a_long_transaction_is_named_before_the_stop() {
+  once adopt
+  at a "insert into t values (9); select pg_sleep(600)" >/dev/null 2>&1 &
+  until [ "$(at a "select count(*) from pg_stat_activity where xact_start < now() - interval '10 s' and wait_event = 'PgSleep'")" = 1 ]; do sleep 0.2; done
+  refused 0 "the stop rolls back the transaction of postgres in postgres" failover --to b --dryrun
+  at a "select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'"
 }
 
 case_a_standby_is_asked_although_its_default_is_serializable() {
@@ -245,7 +253,8 @@ case_the_lost_commits_of_a_dead_server_are_counted_and_kept() {
   ip neigh flush dev br0
 
   say "a rewind keeps the node's own settings and the WAL that is lost"
-  typed rejoin/rewind-target b run rejoin --on b --yes
+  typed rejoin/rewind-target b run rejoin --on b --yes 2>&1 | tee "$dir/rejoined"
+  grep "discards b's commits since the promotion at [0-9A-F/]*: 2," "$dir/rejoined"
   [ "$(at b "select current_setting('work_mem'), slot_name from pg_stat_wal_receiver")" = "4MB|second" ]
   ls "$dir"/b.lost-wal-*/*
   [ "$(at b "select max(n) < 3 from t")" = t ]
@@ -306,7 +315,7 @@ case_a_reader_and_a_lost_synchronous_standby_do_not_prolong_an_outage() {
   grep "ended session" "$dir/refused"
   primary=b
   ip neigh flush dev br0
-  refused 4 "hawiz run suspend-sync --on b" status
+  refused 4 "postgres.toml run suspend-sync --on b" status
   refused 4 "suspend-sync/suspend" run suspend-sync --on b --yes
   typed suspend-sync/suspend b run suspend-sync --on b --yes
   at b "insert into t values (7)"

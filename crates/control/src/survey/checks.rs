@@ -84,7 +84,7 @@ impl Survey<'_> {
 
     pub(super) fn differs_for_clients(&self, playbook: &Playbook) -> bool {
         let all = self.checks_of_status(playbook, LookAnswer::Yes, |step| step.id() == "for-clients");
-        playbook.has_shipped(Procedure::Status) && all.iter().any(|look| look.evidence != all[0].evidence)
+        all.iter().any(|look| look.evidence != all[0].evidence)
     }
 
     pub(super) fn alarms(&self, playbook: &Playbook) -> Vec<String> {
