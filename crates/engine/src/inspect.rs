@@ -84,7 +84,7 @@ pub struct Inspection {
 }
 
 /// The time for the condition of a stage.
-const PRECONDITION_DEADLINE: Duration = Duration::from_secs(30);
+pub(crate) const PRECONDITION_DEADLINE: Duration = Duration::from_secs(30);
 
 /// The state of a node, as soon as it has answered or was given up.
 #[derive(Clone, Debug, PartialEq)]

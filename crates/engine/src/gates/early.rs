@@ -8,7 +8,7 @@
 //! resumed run can use it.
 //! Invariant: proofs do not depend on answers. They run at their usual points, no matter when the gate was asked.
 
-use super::{failover, gate};
+use super::{failover, forecast, gate};
 use crate::nodes::look::captured_values;
 use crate::observe::outage;
 use crate::run::answers::Subject;
@@ -108,7 +108,10 @@ pub(super) fn find_later_gates(cx: &mut Context) -> EngineResult<Vec<(usize, Gat
     if plan.failover.is_none() || cx.run.options.ask_each_stage || cx.run.position.early.asked {
         return Ok(Vec::new());
     }
-    find_gates(cx, cx.run.position.stage + 1)
+    forecast::take(cx)?;
+    let gates = find_gates(cx, cx.run.position.stage + 1);
+    cx.run.position.early.forecast = Default::default();
+    gates
 }
 
 /// The gates that can be asked now, from this stage on.

@@ -91,7 +91,9 @@ pub(super) fn forecast_changes(cx: &mut Context, number: usize, from: usize) -> 
     let steps = &cx.run.plan.stages[number].steps[from..];
     let current = std::mem::replace(&mut cx.run.position.stage, number);
     // All of them in one message.
-    look_ahead::look_ahead_from(cx, &steps[0].place, from, 1);
+    if cx.run.position.early.forecast.is_empty() {
+        look_ahead::look_ahead_from(cx, &steps[0].place, from, 1);
+    }
     cx.run.position.stage = current;
     let (mut pending, mut results) = (false, GateResults::new());
     let is_after_change = number != current && has_change_before(cx, number);
@@ -116,6 +118,9 @@ pub(super) fn has_change_before(cx: &Context, number: usize) -> bool {
 
 /// Takes a look before its turn. `is_preview`: see [`preview`]. `None` if it was cut short, or left out.
 pub(super) fn look_early(cx: &mut Context, request: LookRequest, is_preview: bool) -> EngineResult<Option<LookAnswer>> {
+    if let Some(answer) = cx.run.position.early.forecast.take(&request) {
+        return Ok(answer);
+    }
     if !is_preview || !preview::is_bounded(cx.run.plan, request.look) {
         return Ok(Some(cx.nodes.take_look(cx.run, request)?.answer));
     }

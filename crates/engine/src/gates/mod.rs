@@ -2,6 +2,7 @@
 
 pub(crate) mod early;
 pub(crate) mod failover;
+pub(crate) mod forecast;
 pub(crate) mod gate;
 pub(crate) mod guards;
 pub(crate) mod preflight;
