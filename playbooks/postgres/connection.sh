@@ -126,13 +126,13 @@ _pg_client() {
 }
 
 # _pg_ask PARAMETERS WHAT [off]: asks a server by a connection for replication,
-# or (off) by an ordinary one. It is read-only only at a standby.
+# or (off) by an ordinary one. It is read-only only at a standby. pg_then may have a second command.
 _pg_ask() {
   _pg_client "$1
 dbname=postgres
 replication=${3-on}
 connect_timeout=5
-options=-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed" psql -d -XAtqw -v ON_ERROR_STOP=1 -c "$2" </dev/null
+options=-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed" psql -d -XAtqw -v ON_ERROR_STOP=1 -c "$2" ${pg_then:+-c "$pg_then"} </dev/null
 }
 
 # _pg_login ADDRESS [NAME [any]]: sets pg_login to parameters with which this node
@@ -181,14 +181,15 @@ $pg_detour" ;;
 # connection for replication or (off) an ordinary one.
 there() { (pg_what=$2 pg_kind=${3-on}; _pg_reach "$1"); }
 
-# _pg_primary: prints the address of another node that is the primary; pg_primary,
+# _pg_primary [COMMAND]: prints the address of another node that is the primary, or its answer to COMMAND; pg_primary,
 # if that is set. All are asked at the same time, so that a dead one costs no time.
 _pg_primary() {
-  if [ -n "${pg_primary-}" ]; then echo "${pg_primary-}"; return; fi
+  if [ -n "${pg_primary-}" ] && [ $# = 0 ]; then echo "${pg_primary-}"; return; fi
   pg_find || return
   printf '%s\n' "$all_address" | while read -r pg_node pg_address; do
     [ "$pg_node" != "$node" ] || continue
-    if [ "$(there "$pg_address" "SHOW transaction_read_only")" = off ]; then echo "$pg_address"; fi &
+    { pg_then=${1-}; pg_x=$(there "$pg_address" "SHOW transaction_read_only") &&
+      case $pg_x in off) echo "$pg_address" ;; off?*) printf '%s\n' "${pg_x#off?}" ;; esac; } &
   done 2>/dev/null | grep -m 1 .
 }
 
@@ -213,9 +214,9 @@ _pg_connection_remedy() {
   esac
 }
 
-# _pg_need_primary: like _pg_primary, and says what each node has answered instead.
+# _pg_need_primary [COMMAND]: like _pg_primary, and says what each node has answered instead.
 _pg_need_primary() {
-  _pg_primary && return
+  _pg_primary "$@" && return
   if [ "$route" = vip ] && _host_has_address "$vip" && ! pg_runs; then
     echo "$node cannot reach a primary, because it holds $vip while its own server is down. First run: hawiz deactivate --on $node" >&2
     return 1

@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Finds, starts and stops the server of this node.
 #
 # "Down" needs evidence. Whatever cannot be seen ends with 126.
@@ -86,6 +87,7 @@ _pg_folder_of_unit() {
 _pg_data_folder() {
   pg_data=$pg_dir
   [ -e "$pg_conf" ] || return 0
+  if _pg_runs_in "/var/lib${pg_dir#/etc}"; then pg_data=/var/lib${pg_dir#/etc}; return 0; fi
   # The server takes 20 ms to answer, which counts during an outage. It is not
   # asked if the files leave no doubt.
   pg_x=$(grep -ishE '^[[:space:]]*(data_directory|include)' "$pg_conf" "$pg_dir"/conf.d/*.conf) || :
@@ -96,6 +98,15 @@ _pg_data_folder() {
   pg_data=${pg_data:-$pg_dir}
   _node_has_storage "$pg_data" >/dev/null 2>&1 || [ $? != 1 ] || return 0
   return 126
+}
+
+# _pg_runs_in FOLDER: whether a server runs there that was started with the present configuration. Each check needs the folder, and this
+# test starts no process.
+_pg_runs_in() {
+  local pid options file
+  { read -r pid <"$1/postmaster.pid" && read -r options <"$1/postmaster.opts"; } 2>/dev/null && [ "/proc/$pid/cwd" -ef "$1" ] || return
+  for file in "$pg_conf" "$pg_dir"/conf.d/*.conf; do [ "$1/postmaster.opts" -nt "$file" ] || [ ! -e "$file" ] || return; done
+  case $options in *"\"-D\" \"$1\""*"\"config_file=$pg_conf\""*) ;; *) return 1 ;; esac
 }
 
 # _pg_plain_folder LINES: sets pg_data if these lines with data_directory or
@@ -462,7 +473,7 @@ _pg_stop_promptly() {
 _pg_has_storage() {
   pg_find && _node_has_storage "$pg_data" || return
   for pg_volume in "$pg_data/pg_wal" "$pg_data"/pg_tblspc/*; do
-    if [ -L "$pg_volume" ] || mountpoint -q "$pg_volume" 2>/dev/null; then _node_has_storage "$(readlink -m "$pg_volume")" || return; fi
+    if [ -L "$pg_volume" ] || { [ -e "$pg_volume" ] && mountpoint -q "$pg_volume" 2>/dev/null; }; then _node_has_storage "$(readlink -m "$pg_volume")" || return; fi
   done
 }
 

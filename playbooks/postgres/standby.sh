@@ -532,12 +532,11 @@ _pg_takes_writes() {
 # _pg_lag: prints by how many seconds this standby is behind. The age of its last
 # transaction counts only if it lacks, after a second, what the primary has now.
 _pg_lag() {
-  if ! pg_at=$(_pg_need_primary); then
+  if ! pg_row=$(_pg_need_primary IDENTIFY_SYSTEM); then
     # Without a stream it falls behind, whatever keeps it from the primary.
     if pg_x=$(_pg_sender) && [ -z "$pg_x" ]; then return 1; fi
     return 126
   fi
-  pg_row=$(there "$pg_at" IDENTIFY_SYSTEM) || return 126
   pg_goal=${pg_row#*|*|} pg_goal=${pg_goal%%|*}
   for pg_pause in 0 1; do
     [ "$pg_pause" = 0 ] || sleep "$pg_pause"

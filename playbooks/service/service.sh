@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # _sv_execute OPTIONS COMMAND: runs a command of the site file. It is on no command line, where `pgrep -f` and `pkill -f` would find it.
 _sv_execute() { HAWIZ_COMMAND=$2 sh "$1" 'eval "unset HAWIZ_COMMAND; $HAWIZ_COMMAND"'; }
 
@@ -38,6 +39,21 @@ _sv_listeners() { ss -lpH "$@" 2>/dev/null | _sv_pids_of_rows; }
 # Reads rows of `ss -p`, and prints the ids of their processes, the oldest first.
 _sv_pids_of_rows() { tr , '\n' | sed -n 's/^pid=//p' | sort -nu; }
 
+# _sv_read_rows ROWS: sets sv_waiting to the number of connections that wait at these listeners, and sv_oldest to their lowest process id.
+_sv_read_rows() {
+  local queue rest pid
+  sv_waiting=0 sv_oldest=
+  while read -r _ queue rest; do
+    case $queue in '' | *[!0-9]*) ;; *) sv_waiting=$((sv_waiting + queue)) ;; esac
+    while [ "$rest" != "${rest#*,pid=}" ]; do
+      rest=${rest#*,pid=} pid=${rest%%[!0-9]*}
+      [ "${sv_oldest:-$pid}" -lt "$pid" ] || sv_oldest=$pid
+    done
+  done <<END
+$1
+END
+}
+
 # Prints the services that the site's sockets start, and that are not among its units.
 _sv_behind_sockets() {
   for sv_unit in $units; do
@@ -67,9 +83,10 @@ _sv_warn_of_sockets() {
 _sv_takes_connections() {
   sv_rows=$(_host_listeners tnp "$port" 2>/dev/null) || _node_skip "\`ss\` cannot list the sockets"
   # The oldest process is the one that starts others.
-  _node_is_awake "$(printf '%s\n' "$sv_rows" | _sv_pids_of_rows | sed -n 1p)" || return 1
+  _sv_read_rows "$sv_rows"
+  _node_is_awake "$sv_oldest" || return 1
   sv_before=0 sv_tries=0
-  while sv_waiting=$(printf '%s\n' "$sv_rows" | awk '{ n += $2 } END { print n + 0 }') && [ "$sv_waiting" != 0 ] && [ "$sv_waiting" -ge "$sv_before" ]; do
+  while _sv_read_rows "$sv_rows" && [ "$sv_waiting" != 0 ] && [ "$sv_waiting" -ge "$sv_before" ]; do
     if [ "$sv_tries" = 25 ]; then echo "$sv_waiting connections wait at port $port, and the server has taken none in 5 s" >&2; return 1; fi
     sleep 0.2
     sv_before=$sv_waiting sv_tries=$((sv_tries + 1)) sv_rows=$(_host_listeners tn "$port")
@@ -138,11 +155,11 @@ _sv_facts() {
     _sv_fact warning SELinux enabled "copies from a node without it fail, because their files have no labels"
   fi
   for sv_unit in $units; do
-    sv_text=$(systemctl cat "$sv_unit" 2>/dev/null | grep -v '^#\|^$\|hawiz-guard-' | awk '!seen[$0]++' | cksum)
+    sv_text=$(systemctl cat "$sv_unit" 2>/dev/null | awk '!/^#|^$|hawiz-guard-/ && !seen[$0]++' | cksum)
     _sv_fact other "text of the unit $sv_unit" "$sv_text" "compare: systemctl cat $sv_unit"
-    sv_user=$(_host_units User "$sv_unit" 2>/dev/null) || continue
-    sv_ids=$(id -u "${sv_user:-root}" 2>/dev/null):$(id -g "${sv_user:-root}" 2>/dev/null) || continue
     if [ "$data" != none ] && { [ "$data" != rsync ] || [ "$owners" = numbers ]; }; then
+      sv_user=$(_host_units User "$sv_unit" 2>/dev/null) || continue
+      sv_ids=$(id -u "${sv_user:-root}" 2>/dev/null):$(id -g "${sv_user:-root}" 2>/dev/null) || continue
       _sv_fact required "ids of the user of $sv_unit" "$sv_ids" "give ${sv_user:-root} the same uid and gid on both nodes"
     fi
   done

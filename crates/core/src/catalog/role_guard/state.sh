@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC3043 # All shells of the nodes know `local`.
 # What hawiz keeps on this node: the lock and the system record.
 
 export LC_ALL=C PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
@@ -46,8 +46,11 @@ release_lock() {
 
 # A record of hawiz 0.1 has no marks.
 record_file() {
+  local file
   for mark in $marks; do
-    grep -lsx "mark $mark" "$state"/system.* | head -n 1 | grep . && return
+    file=$(grep -lsx "mark $mark" "$state"/system.*) || :
+    [ -z "$file" ] || { printf '%s\n' "${file%%"
+"*}"; return; }
   done
   [ -e "$state/system.$record" ] && ! grep -qs '^mark ' "$state/system.$record" && echo "$state/system.$record"
 }
