@@ -319,6 +319,8 @@ case_a_reader_and_a_lost_synchronous_standby_do_not_prolong_an_outage() {
   refused 4 "suspend-sync/suspend" run suspend-sync --on b --yes
   typed suspend-sync/suspend b run suspend-sync --on b --yes
   at b "insert into t values (7)"
+  refused 7 "b is the primary" status
+  if grep "commits wait" "$dir/refused"; then exit 1; fi
 
   connect a
   typed rejoin/rewind-target a settle --yes

@@ -90,6 +90,13 @@ def a_defect_fails_the_drill_and_leaves_no_open_run(hosts: System) -> None:
     hosts.hawiz("resume", code=2, says="there is no run")
     drills = len(list(hosts.station.glob("state/runs/*-drill-*")))
     hosts.hawiz("report", "--since", "1d", says=f"{drills} drill{'s' * (drills > 1)}, 1 without success")
+    for command in ("status", "check failover", "failover --yes"):
+        hosts.hawiz(*command.split(), code=4, says="the last drill on web2 failed")
+    hosts.hawiz("failover", "--dryrun", "--override", "drill=test", says="the last drill on web2 failed")
+    before_start(hosts, "web2", "/bin/true")
+    hosts.hawiz("drill", "--yes", says="done and verified")
+    hosts.await_removal("web2")
+    hosts.hawiz("status")
 
 
 def settle_removes_what_a_killed_drill_has_left(hosts: System) -> None:

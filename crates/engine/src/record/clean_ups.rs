@@ -66,6 +66,8 @@ pub(super) fn step_clean_ups(run: &Run, verdict: Verdict) -> Vec<PendingCleanUp>
             Some(format!("the outcome of `{}` is unknown: {why}", step.title))
         }
         _ if check_of_target.is_some_and(|check| check.instance == *instance) => None,
+        // Each `status` asks it again.
+        Some(Outcome::Failed(_)) if run.plan.service_steps().any(|check| check.instance == *instance) => None,
         Some(Outcome::Failed(why)) if is_over => Some(format!("`{}` failed: {why}", step.title)),
         // It could only have refused the changes after it. The journal has the operator's reason.
         Some(Outcome::LeftOut(_)) if is_preparatory_check(instance) => None,
