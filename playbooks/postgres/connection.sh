@@ -132,7 +132,7 @@ _pg_ask() {
 dbname=postgres
 replication=${3-on}
 connect_timeout=5
-options=-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed" psql -d -XAtqw -v ON_ERROR_STOP=1 -c "$2" ${pg_then:+-c "$pg_then"} </dev/null
+options=-c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed" psql -d -XAtqw -v ON_ERROR_STOP=1 -c "$2" ${pg_then:+-c "${pg_then-}"} </dev/null
 }
 
 # _pg_login ADDRESS [NAME [any]]: sets pg_login to parameters with which this node
