@@ -2,16 +2,18 @@
 
 usage: python3 -m tests.system.wizard.speed PLAYBOOK OTHER-HAWIZ ROUNDS [INCIDENTS]
 
-Each build sets up a pair of its own.
+Each build sets up a pair of its own. They take turns, so that a change in the speed of the machine affects both.
 """
 
+import multiprocessing
 import os
 import resource
 import subprocess
 import sys
 import time
 from collections import defaultdict
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 
 from tests.support.figures import print_table
 from tests.support.story import HAWIZ
@@ -22,6 +24,9 @@ COMMANDS = ("status", "check failover")
 CLIENT_INTERVAL = 0.2
 INCIDENT_LIMIT = 240
 Figures = dict[str, float]
+# A process can be in the network of only one pair.
+PROCESSES = multiprocessing.get_context("fork")
+BOTH, ONE = PROCESSES.Barrier(2, timeout=900), PROCESSES.Lock()
 
 
 def spent_on_nodes(hosts: Site) -> tuple[float, int]:
@@ -92,21 +97,35 @@ def incident(hosts: Site) -> Figures:
     return {"incident, s until the menu": menu - began, "incident, s until the next write": written.result() - began}
 
 
+def in_turn(measurement: Callable[..., Figures], *arguments: object) -> Figures:
+    BOTH.wait()
+    with ONE:
+        return measurement(*arguments)
+
+
 def measure(playbook: str, program: str, rounds: int, incidents: int) -> list[Figures]:
-    with before_hawiz(playbook) as hosts:
-        hosts.program = [program]
-        wizard(hosts)
-        hosts.is_healthy()
-        costs = [cost_of(hosts, command) for _ in range(rounds) for command in COMMANDS]
-        costs += [time_to_question(hosts) for _ in range(rounds)]
-        return costs + [incident(hosts) for _ in range(incidents)]
+    try:
+        with before_hawiz(playbook) as hosts:
+            hosts.program = [program]
+            wizard(hosts)
+            hosts.is_healthy()
+            costs = [in_turn(cost_of, hosts, command) for _ in range(rounds) for command in COMMANDS]
+            costs += [in_turn(time_to_question, hosts) for _ in range(rounds)]
+            costs += [in_turn(incident, hosts) for _ in range(incidents)]
+            BOTH.wait()
+            return costs
+    finally:
+        BOTH.abort()
 
 
 if __name__ == "__main__":
     name, other, count, *more = sys.argv[1:]
     tables: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
-    for build, path in (("this build", HAWIZ), ("the other build", os.path.abspath(other))):
-        for figures in measure(name, path, int(count), int(more[0]) if more else 0):
+    builds = {"this build": HAWIZ, "the other build": os.path.abspath(other)}
+    with ProcessPoolExecutor(2, PROCESSES) as pool:
+        results = {build: pool.submit(measure, name, path, int(count), int(more[0]) if more else 0) for build, path in builds.items()}
+    for build, result in results.items():
+        for figures in result.result():
             for title, value in figures.items():
                 tables[title][build].append(value)
     for title, rows in tables.items():
