@@ -12,9 +12,11 @@ _my_account_hosts() { _my_accounts true; }
 
 # _my_fits ADDRESS...: prints the condition that an account admits one of them. One with a netmask may.
 _my_fits() {
-  local address host condition="host like '%/%'"
+  local address host by_name condition="host like '%/%'"
+  # A reverse look-up waits long if no name server answers, and only an account with a host name needs it.
+  by_name=$(_my_accounts "host rlike '[a-z]' and host not rlike ':|^localhost\$'") || by_name=unknown
   for address; do
-    for host in "$address" $(getent hosts "$address" || :); do condition="$condition or $(_my_text "$host") like host"; done
+    for host in "$address" $([ -z "$by_name" ] || getent hosts "$address" || :); do condition="$condition or $(_my_text "$host") like host"; done
   done
   echo "($condition)"
 }
