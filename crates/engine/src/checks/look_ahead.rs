@@ -11,7 +11,7 @@ use crate::run::preview;
 use crate::run::questions::{self, GateState};
 use crate::run::reply::{LookRequest, final_codes};
 use hawiz_core::node_client::NextLook;
-use hawiz_core::plan::{Check, Location, Look, LookPurpose, Step, StepKind};
+use hawiz_core::plan::{Check, Gate, Location, Look, LookPurpose, Step, StepKind};
 use hawiz_core::records::event::PeerStatus;
 use std::time::Duration;
 
@@ -182,6 +182,12 @@ fn next_looks<'a>(cx: &Context<'_, 'a>, node: &str, from: usize) -> Vec<Predicte
                 // These are checked whatever the others say.
                 needed.iter_mut().skip(1).for_each(|look| look.3 = false);
                 looks.append(&mut needed);
+                // An operator's answer takes so long that the step would not use earlier looks.
+                let is_prepared = cx.run.prompter.has_prepared(&questions::gate_question(stage, Vec::new()));
+                let is_first = plan.failover.is_some() && !cx.run.position.early.asked;
+                if is_first && stage.gate != Gate::Open && cx.run.prompter.is_interactive() && !is_prepared {
+                    return looks;
+                }
             }
             // A last change with a condition may be skipped, and then the source's proof follows.
             if let (Some(when), false, true) = (&step.when, has_gate, i + 1 == stage.steps.len())
