@@ -9,7 +9,10 @@ there() {
 }
 
 # _my_text TEXT: prints it as a string of SQL, for sql_mode = ''.
-_my_text() { printf "'%s'\n" "$(printf '%s\n' "$1" | sed "s/[\\\\']/\\\\&/g")"; }
+_my_text() {
+  case $1 in *[\\\']*) set -- "$(printf '%s\n' "$1" | sed "s/[\\\\']/\\\\&/g")" ;; esac
+  printf "'%s'\n" "$1"
+}
 
 # _my_status NAME: prints this status variable as an expression of SQL.
 _my_status() { echo "(select variable_value from information_schema.global_status where variable_name = '$1')"; }
