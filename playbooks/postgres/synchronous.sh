@@ -60,7 +60,7 @@ _pg_restore_sync() {
 # _pg_can_restore_sync: whether the wait is suspended here, and its restoring would block no commit. A new standby gets two seconds to catch up.
 _pg_can_restore_sync() {
   local names streaming pause
-  names=$(_pg_suspended_standbys) || return
+  pg_find && names=$(_pg_suspended_standbys) || return
   [ ! -e "$pg_data/standby.signal" ] || return 0
   _pg_up >/dev/null || return
   for pause in 0 0.5 1.5; do

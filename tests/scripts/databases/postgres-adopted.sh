@@ -315,7 +315,7 @@ case_a_reader_and_a_lost_synchronous_standby_do_not_prolong_an_outage() {
   grep "ended session" "$dir/refused"
   primary=b
   ip neigh flush dev br0
-  refused 4 "postgres.toml run suspend-sync --on b" status
+  refused 7 "postgres.toml run suspend-sync --on b" status
   refused 4 "suspend-sync/suspend" run suspend-sync --on b --yes
   typed suspend-sync/suspend b run suspend-sync --on b --yes
   at b "insert into t values (7)"

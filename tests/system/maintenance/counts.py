@@ -17,8 +17,8 @@ DATABASE_LOGINS = {
 }[KIND]
 # Processes, SSH logins and database logins of all nodes together.
 LIMITS = {
-    "postgres": {"status": (600, 4, 5), "check failover": (1850, 4, 40)},
-    "mariadb": {"status": (690, 4, 12), "check failover": (2400, 4, 44)},
+    "postgres": {"status": (470, 4, 5), "check failover": (1650, 4, 20)},
+    "mariadb": {"status": (690, 4, 12), "check failover": (2000, 4, 44)},
 }[KIND]
 
 
