@@ -280,7 +280,7 @@ impl Situation {
         let (silent, has_failed_storage) = (self.silent(), self.nodes.iter().any(|node| node.has_failed_storage));
         let is_last_failed = !known.failed.is_empty();
         match advice {
-            _ if !self.alarms.is_empty() && !has_failed_storage => format!("correct this: {}", self.alarms.join("; ")),
+            _ if !self.alarms.is_empty() && !has_failed_storage => format!("correct this: {}", self.describe_alarms()),
             Some(Advice { command: Command::Status, purpose, .. }) => purpose[..1].to_lowercase() + &purpose[1..],
             _ if !silent.is_empty()
                 && advice.is_none_or(|it| it.command == Command::Nodes || it.rank != Rank::Recommended) =>

@@ -9,6 +9,13 @@ use hawiz_core::plan::{DOWN, Reach, ServiceAnswer};
 use hawiz_core::terms::Terms;
 
 impl Situation {
+    /// What several nodes have printed stands once.
+    pub(crate) fn describe_alarms(&self) -> String {
+        let mut all = Vec::from_iter(self.alarms.iter().map(String::as_str));
+        all.dedup();
+        all.join("; ")
+    }
+
     /// `moment`: writes a time of UTC for the operator.
     pub fn headline(&self, moment: &dyn Fn(&str) -> String) -> String {
         let holders = self.holders();
@@ -147,7 +154,7 @@ impl Situation {
                     format!("{node} is active, but a run is not finished: {repair}")
                 }
                 0 if state == SystemState::StandbyMissing => format!("{node} is active, but a standby is missing"),
-                0 if state == SystemState::CheckFailed => format!("{node} is active, but {}", self.alarms.join("; ")),
+                0 if state == SystemState::CheckFailed => format!("{node} is active, but {}", self.describe_alarms()),
                 0 => format!("{node} is active"),
                 1 => format!("{node} is active; a clean-up is pending: `hawiz settle`"),
                 _ => format!("{node} is active; several clean-ups are pending: `hawiz settle`"),

@@ -47,8 +47,10 @@ impl SystemStatus {
         let (situation, mut all) = (&self.situation, Problems::default());
         let plan = self.loaded.shown();
         let checks = unexplained(&plan, &self.inspection);
-        for alarm in &situation.alarms {
-            let look = checks.iter().find(|look| look.evidence == *alarm);
+        for (at, alarm) in situation.alarms.iter().enumerate() {
+            // Several nodes may print the same.
+            let earlier = situation.alarms[..at].iter().filter(|other| *other == alarm).count();
+            let look = checks.iter().filter(|look| look.evidence == *alarm).nth(earlier);
             all.add(look.map(|look| look.node.as_str()), alarm);
         }
         for node in &situation.nodes {

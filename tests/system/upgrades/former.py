@@ -35,11 +35,14 @@ def install_the_former_mechanism(hosts: Pair) -> None:
 
 
 def it_fails_over_and_setup_replaces_the_mechanism(hosts: Pair) -> None:
+    hosts.needs_setup = True
     cases.a_lost_node_is_replaced_and_stays_down_until_settle(hosts)
     cases.a_planned_failover_loses_nothing(hosts)
     for node in hosts.kind.nodes:
         hosts.on(node, IS_FORMER[hosts.playbook])
-    hosts.hawiz("status", says="hawiz setup all")
+    problems = [it["node"] for it in hosts.status()["problems"] if "hawiz setup all" in it["text"]]
+    assert sorted(problems) == sorted(hosts.kind.nodes), problems
+    hosts.needs_setup = False
     cases.setup_needs_no_outage_and_no_full_copy(hosts)
     for node in hosts.kind.nodes:
         hosts.on(node, IS_CURRENT[hosts.playbook])

@@ -96,6 +96,8 @@ KINDS = {
 class Pair(Hosts):
     """Its own commands run the new build, in the folder in which the released one has run before."""
 
+    needs_setup = False
+
     def __init__(self, run: Path, playbook: str, released: str) -> None:
         super().__init__(run, SECRETS)
         self.playbook, self.kind = playbook, KINDS[playbook]
@@ -164,7 +166,7 @@ class Pair(Hosts):
         assert not self.missing()
         assert f" {VIP}/" not in self.on(self.standby, "ip -o addr")
         assert self.status()["active"] == self.active
-        self.hawiz("status")
+        self.hawiz("status", code=4 * self.needs_setup, says="hawiz setup all" * self.needs_setup)
 
 
 @contextmanager
