@@ -83,9 +83,6 @@ pub struct Inspection {
     pub values: BTreeMap<String, Value>,
 }
 
-/// The time for the condition of a stage.
-pub(crate) const PRECONDITION_DEADLINE: Duration = Duration::from_secs(30);
-
 /// The state of a node, as soon as it has answered or was given up.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NodeState {

@@ -2,33 +2,10 @@
 //!
 //! Invariant: each answer is used once, for that question. The steps check again at their turn.
 
-use crate::inspect::PRECONDITION_DEADLINE;
-use crate::run::preview;
+use crate::run::preview::{self, PRECONDITION_DEADLINE};
 use crate::run::reply::LookRequest;
 use crate::{Context, EngineResult};
 use hawiz_core::plan::{Gate, Location, Look, LookAnswer, LookPurpose, Stage, Step};
-
-/// The answers, by the id of a stage or the instance of a step. `None`: it was cut short.
-#[derive(Default)]
-pub(crate) struct Forecast(Vec<(String, LookPurpose, Option<LookAnswer>)>);
-
-impl Forecast {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    fn position(&self, id: &str, purpose: LookPurpose) -> Option<usize> {
-        self.0.iter().position(|known| known.0 == id && known.1 == purpose)
-    }
-
-    fn get(&self, id: &str, purpose: LookPurpose) -> Option<Option<LookAnswer>> {
-        self.position(id, purpose).map(|at| self.0[at].2)
-    }
-
-    pub(super) fn take(&mut self, request: &LookRequest) -> Option<Option<LookAnswer>> {
-        self.position(request.id, request.purpose).map(|at| self.0.swap_remove(at).2)
-    }
-}
 
 /// Each round takes the looks whose conditions are known by then. After the loss of a node, only one is left to ask.
 pub(super) fn take(cx: &mut Context) -> EngineResult {
@@ -47,7 +24,7 @@ pub(super) fn take(cx: &mut Context) -> EngineResult {
             let is_late = is_bounded && result.reply.is_late();
             let early = &mut cx.run.position.early;
             early.was_preview_late |= is_late;
-            early.forecast.0.push((id.into(), purpose, (!is_late).then_some(result.answer)));
+            early.forecast.add(id, purpose, (!is_late).then_some(result.answer));
         }
     }
     Ok(())

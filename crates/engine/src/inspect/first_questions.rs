@@ -8,7 +8,7 @@
 
 use super::{NodeState, masked};
 use crate::run::preview;
-use crate::{LookRequest, combine_checks, inspect, unit_names};
+use crate::{LookRequest, combine_checks, unit_names};
 use hawiz_core::mask::Masker;
 use hawiz_core::node_client::{LookCall, LookReply, NodeAnswers, NodeQuestions, PreparedCommand, Unreachable};
 use hawiz_core::plan::{Location, Look, LookPurpose, Plan, Proof, Step, StepKind};
@@ -98,7 +98,7 @@ pub(super) fn questions(
         // What follows a condition depends on its answer.
         if let Some((look, place, _)) = stage.preconditions().next() {
             let is_early = stage.steps.iter().any(|step| early.has(step));
-            add(place, look, limited(look, inspect::PRECONDITION_DEADLINE, may_be_preview && !is_early));
+            add(place, look, limited(look, preview::PRECONDITION_DEADLINE, may_be_preview && !is_early));
             may_be_preview |= stage.steps.iter().any(Step::is_change);
             continue;
         }

@@ -1,7 +1,8 @@
 //! Goes through the stages and steps of a plan in run order, and records what a run would do with each.
 
-use super::{Inspector, PRECONDITION_DEADLINE};
+use super::Inspector;
 use crate::prints_as_before;
+use crate::run::preview::PRECONDITION_DEADLINE;
 use crate::run::reply::{printed_by, why_not_applicable};
 use crate::{CheckFailure, LookResult, refusal_text};
 use hawiz_core::plan::{Check, Location, Look, LookAnswer, LookPurpose, OnFailure, Procedure, Stage, Step, StepKind};

@@ -37,7 +37,7 @@ pub(crate) struct EarlyQuestions {
     pub results: GateResults,
     /// A preview has met its deadline: see [`super::preview`].
     pub was_preview_late: bool,
-    pub forecast: crate::gates::forecast::Forecast,
+    pub forecast: super::preview::Forecast,
     /// What the fence devices said last: a note if the power is off already.
     pub power_off: Option<String>,
     /// What the first question that an operator answers says about the others.
