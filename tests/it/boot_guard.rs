@@ -242,15 +242,19 @@ fn where_systemd_did_not_boot_the_node_there_is_no_guard_and_it_says_so() {
 
 /// A `/etc` of its own and a systemd that was asked: mysql is an alias, postgresql has a template, dhcpd is not there.
 const SYSTEMCTL: &str = r#"#!/bin/sh
+id_of() { case $1 in mysql | mysql.service) echo mariadb.service ;; *.*) echo "$1" ;; *) echo "$1.service" ;; esac; }
 case $* in
-'show -p Id mysql.service') echo Id=mariadb.service ;;
-'show -p Id '*) echo "Id=$4" ;;
-'show -p LoadState -p Requires dhcpd.service') printf 'LoadState=not-found\nRequires=\n' ;;
-'show -p LoadState -p Requires '*)
-  printf 'LoadState=loaded\nRequires=sysinit.target'
-  if grep -qx "$6" "$WORLD/read"; then printf ' hawiz-guard-xcat.service'; fi
-  echo ;;
-'list-unit-files --no-legend --no-pager postgresql@.service') echo 'postgresql@.service indirect enabled' ;;
+'show -p Id -p LoadState -p Requires '*)
+  shift 7
+  for unit; do
+    id=$(id_of "$unit")
+    case $id in dhcpd.service) state=not-found ;; *) state=loaded ;; esac
+    printf 'Id=%s\nLoadState=%s\nRequires=sysinit.target' "$id" "$state"
+    if grep -qx "$id" "$WORLD/read"; then printf ' hawiz-guard-xcat.service'; fi
+    printf '\n\n'
+  done ;;
+'show -p Id '*) shift 3; for unit; do printf 'Id=%s\n\n' "$(id_of "$unit")"; done ;;
+'list-unit-files '*' postgresql@.service'*) echo 'postgresql@.service indirect enabled' ;;
 'list-unit-files '*) ;;
 daemon-reload)
   for f in /etc/systemd/system/*.d/*.conf; do f=${f%.d/*}; echo "${f##*/}"; done >"$WORLD/read" ;;
