@@ -215,6 +215,7 @@ _pg_connection_remedy() {
 }
 
 # _pg_need_primary [COMMAND]: like _pg_primary, and says what each node has answered instead.
+# shellcheck disable=SC2120 # Another file passes the command.
 _pg_need_primary() {
   _pg_primary "$@" && return
   if [ "$route" = vip ] && _host_has_address "$vip" && ! pg_runs; then
