@@ -35,17 +35,27 @@ _part_runs() {
   pid=$(grep -lsF "HAWIZ_PART=$name/$part/$node/" /proc/[0-9]*/environ) || found=$?
   # grep ends with 2 because of the processes that it cannot read.
   [ "$found" -le 2 ] || exit 126
-  [ -n "$pid" ] || pid=$(_part_noted "$part") || exit 126
-  pid=${pid#/proc/}
-  pid=${pid%%[!0-9]*}
   if [ -n "$pid" ]; then
-    printf '%s\n' "its check fails, but its process $pid ($(cat "/proc/$pid/comm" 2>/dev/null)) still runs. If it hangs: kill $pid" >&2
+    pid=${pid#/proc/}
+    pid=${pid%%[!0-9]*}
+    printf '%s\n' "its check fails, but its process $(_part_label "$pid") still runs. If it hangs: kill $pid" >&2
+    return 0
+  fi
+  pid=$(_part_noted "$part") || exit 126
+  if [ -n "$pid" ]; then
+    pid=${pid%%[!0-9]*}
+    # Another program may have given up its port or its pid file at the same moment.
+    printf '%s %s\n' "its check fails, but process $(_part_label "$pid") still runs, which may be part of it, judging by a pid file or a port." \
+      "If so, and it hangs: kill $pid. If not: rm '$(_part_notes "$part")'" >&2
     return 0
   fi
   [ "$result" != stopped ] || return 1
   echo "the check of $part ended with $result, so it may still be running. If it is stopped, use a check that looks for its process" >&2
   [ -z "${needs_proof-}" ] || exit 126
 }
+
+# _part_label PID
+_part_label() { printf '%s\n' "$1 ($(cat "/proc/$1/comm" 2>/dev/null))"; }
 
 # _part_await CHECK: waits up to a minute for it. A server that cannot start often ends a moment later, so it is asked again.
 _part_await() {

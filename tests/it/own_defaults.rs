@@ -97,6 +97,32 @@ fn a_process_without_a_mark_is_awaited_if_the_stop_has_removed_its_pid_file() {
 }
 
 #[test]
+fn a_process_that_is_known_only_by_its_pid_file_can_be_dismissed() {
+    let cluster = written_by_init("touch ~/$node", "rm -f ~/$node", "test -e ~/$node || kill -0 $(cat ~/$node.pid)");
+    let mut other = std::process::Command::new("sleep").arg("300").spawn().unwrap();
+    cluster.write_file("home/a.pid", &other.id().to_string());
+    cluster.hawiz(&["setup", "--on", "a", "--yes"]).exits_with(0);
+    fs::remove_file(cluster.dir.join("home/a.pid")).unwrap();
+    let ask = || {
+        let ended = cluster.hawiz(&["activate", "--on", "b", "--dryrun"]);
+        Vec::from_iter(format!("{}{}", ended.out, ended.err).split_whitespace()).join(" ")
+    };
+    let before = ask();
+    let notes = cluster.dir.join(format!("home/.local/state/hawiz-web{0}.a.web{0}.processes", std::process::id()));
+    let removed = fs::remove_file(&notes);
+    let after = ask();
+    other.kill().unwrap();
+    other.wait().unwrap();
+    removed.unwrap();
+    assert!(
+        before.contains(&format!("process {} (sleep) still runs, which may be part of it", other.id())),
+        "{before}"
+    );
+    assert!(before.contains(&format!("If not: rm '{}'", notes.display())), "{before}");
+    assert!(!after.contains("still runs"), "{after}");
+}
+
+#[test]
 fn an_adopted_server_stays_known_without_its_pid_file_and_so_does_its_child() {
     let cluster = written_by_init("false", "rm ~/$node.lock", "kill -0 $(cat ~/$node.lock)");
     let wrapper =

@@ -32,7 +32,9 @@ class Machine:
         environment = {"PATH": f"{self.folder}:{os.environ['PATH']}", "HOME": str(self.folder), "LC_ALL": "C.UTF-8"}
         environment |= {"HAWIZ_STATE_DIR": str(self.folder / "runs"), "HAWIZ_TMPFS_STATE": "1", "HAWIZ_TIMEOUT": "60"}
         pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-        ended = subprocess.run(command, cwd=self.folder, env=environment, text=True, check=False, **pipes)
+        # The hosts of other tests give up their pid files at any moment, and hawiz would wait for their processes.
+        apart = ("unshare", "--map-root-user", "--pid", "--fork", "--mount-proc")
+        ended = subprocess.run((*apart, *command), cwd=self.folder, env=environment, text=True, check=False, **pipes)
         assert ended.returncode == code, ended.stdout
         return ended.stdout
 
