@@ -32,7 +32,7 @@ _node_storage_fault() {
         dd "if=$file" bs=4096 count=1 iflag=direct || dd "if=$file" bs=4096 count=1
         dd "of=$file" count=0 conv=notrunc,nocreat
       done >/dev/null
-    options=$(findmnt -n -o OPTIONS -T "$1") && printf "options ,%s,\n" "${options##*[[:space:]]}"
+    options=$(findmnt -n -r -o OPTIONS -T "$1") && printf "options ,%s,\n" "${options##*[[:space:]]}"
   } 2>&1 &) 2>/dev/null | timeout 10 cat' sh "$1" </dev/null) || [ $? != 124 ] || { echo "it does not answer for 10 s"; return 0; }
   for storage_error in 'Input/output error' 'Stale file handle' 'Transport endpoint is not connected' 'Structure needs cleaning'; do
     case $storage_said in *": $storage_error"*) echo "$storage_error"; return 0 ;; esac
