@@ -179,6 +179,14 @@ impl Work {
     }
 }
 
+/// A fault that `status` has found, and that no role shows.
+#[derive(Clone, Debug)]
+pub struct Alarm {
+    /// `None` if the text names the node.
+    pub node: Option<String>,
+    pub text: String,
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Situation {
     /// Empty if several nodes may be active.
@@ -207,8 +215,7 @@ pub struct Situation {
     pub data: Vec<NodeData>,
     pub work: Work,
     pub record: Option<SystemRecord>,
-    /// What the false checks with `alarm = true` have printed.
-    pub alarms: Vec<String>,
+    pub alarms: Vec<Alarm>,
     /// The remedies of the false checks of `status`, each with its node. `setup` is not among them.
     pub repairs: Vec<(Remedy, String)>,
     /// A node was set up for another site file, or not at all.

@@ -11,7 +11,7 @@ use hawiz_core::terms::Terms;
 impl Situation {
     /// What several nodes have printed stands once.
     pub(crate) fn describe_alarms(&self) -> String {
-        let mut all = Vec::from_iter(self.alarms.iter().map(String::as_str));
+        let mut all = Vec::from_iter(self.alarms.iter().map(|alarm| alarm.text.as_str()));
         all.dedup();
         all.join("; ")
     }

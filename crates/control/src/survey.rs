@@ -9,7 +9,7 @@ mod for_advice;
 mod own_run;
 
 use crate::lag::Lag;
-use crate::situation::{HeldLock, Node, Role, WaysOn, Work};
+use crate::situation::{Alarm, HeldLock, Node, Role, WaysOn, Work};
 use crate::state::SystemState;
 use crate::{Nodes, Plans, Situation, reachable_nodes};
 use hawiz_core::node_client::{Lock, closed};
@@ -118,9 +118,8 @@ impl Survey<'_> {
             // A router that is lost looks like a fault of the active node.
             for other in self.plan.nodes.iter().map(|node| &node.name).filter(|name| !self.plan.all.contains(name)) {
                 let is_silent = other != "here" && nodes.client.greet(other).is_err();
-                situation
-                    .alarms
-                    .extend(is_silent.then(|| format!("{other} cannot be reached, and clients may need it")));
+                let text = format!("{other} cannot be reached, and clients may need it");
+                situation.alarms.extend(is_silent.then_some(Alarm { node: None, text }));
             }
         }
         if let ([active], Some(last), false) =

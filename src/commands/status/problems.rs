@@ -47,11 +47,8 @@ impl SystemStatus {
         let (situation, mut all) = (&self.situation, Problems::default());
         let plan = self.loaded.shown();
         let checks = unexplained(&plan, &self.inspection);
-        for (at, alarm) in situation.alarms.iter().enumerate() {
-            // Several nodes may print the same.
-            let earlier = situation.alarms[..at].iter().filter(|other| *other == alarm).count();
-            let look = checks.iter().filter(|look| look.evidence == *alarm).nth(earlier);
-            all.add(look.map(|look| look.node.as_str()), alarm);
+        for alarm in &situation.alarms {
+            all.add(alarm.node.as_deref(), &alarm.text);
         }
         for node in &situation.nodes {
             if let Some(cause) = self.cause_of_role(node).filter(|cause| !all.has(Some(&node.name), cause)) {

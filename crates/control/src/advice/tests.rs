@@ -4,13 +4,17 @@ use super::*;
 use crate::application::Apart;
 use crate::lag::Lag;
 use crate::precheck::Verdict;
-use crate::situation::{FailedStart, HeldLock, Node, OwnRun, Role, WaysOn};
+use crate::situation::{Alarm, FailedStart, HeldLock, Node, OwnRun, Role, WaysOn};
 use crate::state::SystemState;
 use hawiz_core::data::{Finding, NodeData, Relation};
 use hawiz_core::plan::Reach;
 use hawiz_core::plan::{LookAnswer, ServiceAnswer};
 use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord};
 use hawiz_playbook::playbook::Remedy;
+
+fn alarm(text: &str) -> Alarm {
+    Alarm { node: None, text: text.into() }
+}
 
 /// The roles of `a` and `b` as letters, then words for the rest. The record names `a`.
 pub(crate) fn situation(text: &str) -> Situation {
@@ -85,8 +89,8 @@ pub(crate) fn situation(text: &str) -> Situation {
             "whole" => it.lacks_nothing = true,
             "unreadable" => it.is_unreadable = true,
             "conflict" => it.has_conflict = true,
-            "full" => (it.alarms, it.nodes[0].has_obstacle) = (vec!["/srv on a is full".into()], true),
-            "alarm" => it.alarms = vec!["b lacks an image".into()],
+            "full" => (it.alarms, it.nodes[0].has_obstacle) = (vec![alarm("/srv on a is full")], true),
+            "alarm" => it.alarms = vec![alarm("b lacks an image")],
             "in-part" => it.answers_in_part = true,
             "stopped-link" => it.data.push(NodeData::read("b", "role standby\nlink stopped")),
             "b-has-more" => it.data = vec![NodeData::read("a", "position empty"), NodeData::read("b", "position 5")],
@@ -127,7 +131,7 @@ pub(crate) fn situation(text: &str) -> Situation {
             "a-storage" | "b-storage" | "b-full" => {
                 let node = &mut it.nodes[of(word)];
                 (node.has_obstacle, node.has_failed_storage) = (true, word != "b-full");
-                it.alarms.push(word.into());
+                it.alarms.push(alarm(word));
             }
             "b-new" => it.nodes[1].is_new = true,
             "denied" => it.data.push(NodeData::read("b", "role standby\nlink denied")),

@@ -2,6 +2,7 @@
 //! playbooks.
 
 use super::Survey;
+use crate::situation::Alarm;
 use crate::{Plans, Situation};
 use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure};
 use hawiz_core::records::event::LookTaken;
@@ -15,11 +16,12 @@ fn is_due_update(playbook: &Playbook, step: &PlaybookStep) -> bool {
     playbook.has_shipped(Procedure::Status) && step.alarm && step.id() != "set-up" && names_setup
 }
 
-fn describe(look: &LookTaken) -> String {
-    match look.evidence.as_str() {
+fn alarm_of(look: &LookTaken) -> Alarm {
+    let text = match look.evidence.as_str() {
         "" => format!("the check `{}` failed on {}", look.title, look.node),
         evidence => evidence.into(),
-    }
+    };
+    Alarm { node: Some(look.node.clone()), text }
 }
 
 fn has_repair(step: &PlaybookStep) -> bool {
@@ -52,8 +54,8 @@ impl Survey<'_> {
         let is_optional = |step: &PlaybookStep| {
             step.on_failure == Some(OnFailure::Continue) && playbook.shipped_at(&step.name.span).is_some()
         };
-        let faults = self.false_checks(playbook, is_optional).into_iter().map(describe);
-        situation.alarms.extend(faults.filter(|fault| !files.site().accepts_warning(fault)));
+        let faults = self.false_checks(playbook, is_optional).into_iter().map(alarm_of);
+        situation.alarms.extend(faults.filter(|fault| !files.site().accepts_warning(&fault.text)));
     }
 
     /// The false checks of `status` among these steps of the playbook.
@@ -87,8 +89,8 @@ impl Survey<'_> {
         all.iter().any(|look| look.evidence != all[0].evidence)
     }
 
-    pub(super) fn alarms(&self, playbook: &Playbook) -> Vec<String> {
-        self.false_checks(playbook, |step| step.alarm).into_iter().map(describe).collect()
+    pub(super) fn alarms(&self, playbook: &Playbook) -> Vec<Alarm> {
+        self.false_checks(playbook, |step| step.alarm).into_iter().map(alarm_of).collect()
     }
 
     pub(super) fn repairs(&self, playbook: &Playbook) -> Vec<(Remedy, String)> {
