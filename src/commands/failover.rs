@@ -99,10 +99,7 @@ fn heed_failed_drills(common: &GlobalArgs, run: &mut RunPlan, args: &RunArgs) ->
             let hint = format!("correct the cause and run `hawiz drill`, or add --override {DRILL}=REASON");
             return Err(Fatal::new(Exit::NotReady, loaded.plan.with_system(&why)).hint(hint));
         }
-        match args.dryrun {
-            true => warn(&format!("warning: {}", loaded.plan.with_system(&why))),
-            false => run.notes.push(loaded.plan.with_system(&why)),
-        }
+        run.notes.push(loaded.plan.with_system(&why));
     }
     Ok(())
 }

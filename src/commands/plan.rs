@@ -23,7 +23,7 @@ pub(super) fn run(
     site.files_mut().for_each(|files| files.is_only_shown = is_text);
     let common = &site.common;
     let run = Planning::new(site, Contact::read_only(common, None)).plan(procedure, roles, inputs)?;
-    run.print_order(common, Some(format))?;
+    run.print_preface(common, Some(format))?;
     let (format, style) = (plan_format(format), Style::stdout(color_mode(common), verbosity(common)));
     for loaded in run.plans() {
         require_printable(&loaded.plan, format)?;

@@ -46,7 +46,7 @@ impl RunPlan {
         returns: &[LoadedPlan],
     ) -> CommandResult {
         let answers = answer_flags::for_each(&self.plans(), &args.answer)?;
-        self.print_order(common, args.format)?;
+        self.print_preface(common, args.format)?;
         let mut result = DryResult::default();
         for (SystemPlan { loaded, fleet, .. }, answer) in self.systems.into_iter().zip(&answers) {
             if let Some(limit) = loaded.rollback_after.filter(|_| can_return(&loaded.plan)) {
@@ -68,8 +68,9 @@ impl RunPlan {
         Ok(result.exit)
     }
 
-    /// Says how the plans of a joint run fit together. A checklist or a script would be followed from its first line to its last.
-    pub fn print_order(&self, common: &GlobalArgs, format: Option<cli::PlanFormat>) -> Result<(), Fatal> {
+    /// The notes, and how the plans of a joint run fit together. A checklist or a script would be followed from first line to last.
+    pub fn print_preface(&self, common: &GlobalArgs, format: Option<cli::PlanFormat>) -> Result<(), Fatal> {
+        self.notes.iter().for_each(|note| warn(&format!("note: {note}")));
         if !self.systems[0].loaded.plan.is_joint() {
             return Ok(());
         }
@@ -93,7 +94,7 @@ impl RunPlan {
                 names.join(", then ")
             ),
         };
-        [&order].into_iter().chain(&self.notes).for_each(|line| print_wrapped(line));
+        print_wrapped(&order);
         Ok(())
     }
 }
