@@ -1,11 +1,11 @@
 //! Finds out whether a step or a stage is skipped.
 
+use crate::run::preview::PRECONDITION_DEADLINE;
 use crate::run::reply::{LookRequest, evidence};
 use crate::{Context, EngineResult, Halt};
 use hawiz_core::plan::{Look, LookAnswer, LookPurpose, Stage, Step};
 use hawiz_core::records::event::{NOT_NEEDED, Outcome};
 use hawiz_core::shell::RuntimeVar;
-use std::time::Duration;
 
 /// The outcome of a step that needs an unknown run-time value, if one of these is unknown.
 fn missing_value<'w>(cx: &Context, wants: impl IntoIterator<Item = &'w RuntimeVar>) -> Option<Outcome> {
@@ -60,7 +60,7 @@ pub(crate) fn stage_skip_reason(
     purpose: LookPurpose,
 ) -> EngineResult<Option<String>> {
     let done = purpose == LookPurpose::Before;
-    let (title, deadline, on) = (stage.title.clone(), Duration::from_secs(30), node.clone());
+    let (title, deadline, on) = (stage.title.clone(), PRECONDITION_DEADLINE, node.clone());
     let result = cx.nodes.take_look(cx.run, LookRequest { id: &stage.id, title, deadline, node, look, purpose })?;
     match (result.answer, done) {
         (LookAnswer::Yes, false) | (LookAnswer::No, true) => Ok(None),

@@ -12,6 +12,7 @@ use super::{failover, forecast, gate};
 use crate::nodes::look::captured_values;
 use crate::observe::outage;
 use crate::run::answers::Subject;
+use crate::run::preview::PRECONDITION_DEADLINE;
 use crate::run::questions::{GateResults, gate_question};
 use crate::run::reply::{LookRequest, LookResult};
 use crate::{Context, EngineResult};
@@ -318,7 +319,7 @@ fn foresee_conditions(cx: &mut Context, number: usize) -> EngineResult<Option<La
         let Some(node) = cx.run.resolve_location(place).filter(|_| is_known) else {
             return Ok(Some(LaterGate::Wait));
         };
-        let (title, deadline) = (stage.title.clone(), Duration::from_secs(30));
+        let (title, deadline) = (stage.title.clone(), PRECONDITION_DEADLINE);
         let request = LookRequest { id: &stage.id, title, deadline, node, look, purpose };
         match (purpose, gate::look_early(cx, request, is_preview)?) {
             (_, None) if lacks_answer(cx, stage) => return Ok(Some(LaterGate::Wait)),

@@ -7,13 +7,13 @@
 //! change of this run may remove the obstacle.
 //! Invariant: a guard with an unknown result never refuses.
 
+use crate::run::preview::PRECONDITION_DEADLINE;
 use crate::run::reply::{LookRequest, LookResult};
 use crate::{Context, EngineResult};
 use hawiz_core::node_client::{LookCall, LookReply};
 use hawiz_core::plan::{Location, Look, LookAnswer, LookPurpose, Plan, Stage, Step, StepKind, brings};
 use hawiz_core::shell::ShellCommand;
 use std::collections::{BTreeSet, HashMap};
-use std::time::Duration;
 
 /// The caller that asks the guards: a run, or an inspection.
 pub(crate) trait GuardContext {
@@ -145,7 +145,7 @@ fn inactive_changes<A: GuardContext>(
         let step_looks = step_looks.map(|(look, purpose)| (look, &step.place, purpose, step.look_deadline));
         let looks = stage
             .preconditions()
-            .map(|(look, place, purpose)| (look, place, purpose, Duration::from_secs(30)))
+            .map(|(look, place, purpose)| (look, place, purpose, PRECONDITION_DEADLINE))
             .chain(step_looks);
         for (look, place, purpose, deadline) in looks {
             let Some(node) = context.node_of(place).filter(|_| context.has_values(&look.command)) else { continue };

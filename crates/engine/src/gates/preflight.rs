@@ -10,6 +10,7 @@
 
 use super::early;
 use super::guards::{Refusal, is_unneeded, refusals};
+use crate::checks::at_once;
 use crate::checks::check::{self, refusal_text};
 use crate::checks::failure::{self, FailureAction};
 use crate::command::failed::Failure;
@@ -25,6 +26,9 @@ pub(crate) fn stop_if_refused(cx: &mut Context, again: bool) -> EngineResult {
     let checks = if is_source_untouched(cx) { plan.preflight_checks() } else { Vec::new() };
     let source = plan.source().filter(|_| is_source_untouched(cx));
     let (mut refused, mut check_count) = (Vec::new(), 0);
+    if !again {
+        at_once::ask_with_preflight(cx, &checks);
+    }
     for step in checks {
         let StepKind::Check(check) = &step.what else { continue };
         if !cx.run.position.skipped.contains(&step.instance) && !is_unneeded(plan, step, cx)? {

@@ -10,6 +10,7 @@
 use super::handover;
 use crate::command::finished;
 use crate::run::lasting::reversed_steps;
+use crate::run::preview::PRECONDITION_DEADLINE;
 use crate::run::reply::{LookRequest, LookResult, undecided_reason};
 use crate::{Context, EngineResult, Halt};
 use hawiz_core::plan::{Look, LookAnswer, LookPurpose, OnFailure, Phase, Stage, Step};
@@ -207,7 +208,7 @@ pub(super) fn recheck_skipped_stages<'a>(cx: &mut Context<'_, 'a>) -> EngineResu
         let Some(node) = cx.run.resolve_location(place).filter(|node| !cx.nodes.unreachable.contains(node)) else {
             continue;
         };
-        let (title, deadline) = (stage.title.clone(), Duration::from_secs(30));
+        let (title, deadline) = (stage.title.clone(), PRECONDITION_DEADLINE);
         let request = LookRequest { id: &stage.id, title, deadline, node: node.clone(), look, purpose };
         let result = cx.nodes.look_all(cx.run, vec![request])?.pop().expect("one look was asked for");
         if result.answer == LookAnswer::No && !is_ended_by_later_step(cx, stage, look) {

@@ -9,7 +9,7 @@ use super::reply::LookRequest;
 use hawiz_core::plan::{ExitMeaning, Look, LookAnswer, LookPurpose, Plan};
 use std::time::Duration;
 
-/// After one preview has taken longer, no other one is taken.
+/// After one preview has taken longer, no further one is begun.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(3);
 
 /// For the conditions of a stage.
