@@ -151,7 +151,7 @@ _my_grants_for_a_copy() {
   printf '%s\n' "$my_said" | while read -r my_one; do
     [ -n "$my_one" ] || continue
     my_name=$(_my_text "$repl_user")@$(_my_text "$my_one")
-    my_x=$(_my_raw "show grants for $my_name" </dev/null) || exit
+    my_x=$(sql "set sql_mode = ''; show grants for $my_name" </dev/null) || exit
     my_x=$(_my_lacking_rights "$my_x" SELECT "SHOW VIEW" TRIGGER EVENT RELOAD "LOCK TABLES" "BINLOG MONITOR|REPLICATION CLIENT")
     [ -z "$my_x" ] || printf '%s\n' "set sql_mode = ''; grant $my_x on *.* to $my_name;"
   done

@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # The checks that come before the first change. Each one names the cause and the remedy.
 
 # _manager_parts: see node/managers.sh.
@@ -51,12 +52,18 @@ _my_supported() {
 
 # _my_lacking_rights GRANTS RIGHT...: prints the rights on *.* that the output of SHOW GRANTS lacks. A|B means one of the two.
 _my_lacking_rights() {
-  my_has_rights=$(printf '%s\n' "$1" | sed -n 's/^GRANT \(.*\) ON \*\.\* TO .*/, \1,/p')
+  local line right has='' lacks=''
+  while IFS= read -r line; do
+    case $line in 'GRANT '*' ON *.* TO '*) line=${line#GRANT } has="$has, ${line% ON \*.\* TO *}," ;; esac
+  done <<END
+$1
+END
   shift
-  case $my_has_rights in *", ALL PRIVILEGES,"*) return ;; esac
-  for my_one; do
-    case $my_has_rights in *", ${my_one%|*},"* | *", ${my_one#*|},"*) ;; *) echo "${my_one%|*}" ;; esac
-  done | paste -s -d , -
+  case $has in *", ALL PRIVILEGES,"*) return ;; esac
+  for right; do
+    case $has in *", ${right%|*},"* | *", ${right#*|},"*) ;; *) lacks=${lacks:+$lacks,}${right%|*} ;; esac
+  done
+  echo "$lacks"
 }
 
 # _my_has_rights_at ADDRESS PURPOSE PRIVILEGE...: fails if the user that replicates lacks one of them on that primary.

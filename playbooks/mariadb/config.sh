@@ -1,3 +1,4 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Reads MariaDB's configuration, and writes the one file in it that belongs to hawiz.
 
 # my_find: where MariaDB is on this node. Sets my_settings, my_unit (empty: its program is started) and my_server.
@@ -47,12 +48,22 @@ _my_options() { my_print_defaults ${node_defaults:+"--defaults-file=$node_defaul
 
 # _my_last_option NAME OPTIONS: prints the value that counts. An option without a value is ON, and OFF after `skip` or `disable`.
 _my_last_option() {
-  printf '%s\n' "$2" | awk -v "name=$1" '{
-      at = index($0, "="); key = at ? substr($0, 3, at - 3) : substr($0, 3)
-      gsub(/-/, "_", key); sub(/^loose_/, "", key)
-      if (key == name || key == "enable_" name) value = at ? substr($0, at + 1) : "ON"
-      if (key == "skip_" name || key == "disable_" name) value = "OFF" }
-    END { print value }'
+  local rest="$1" key='' line value=''
+  while :; do case $rest in *_*) key="$key${rest%%_*}[-_]" rest=${rest#*_} ;; *) break ;; esac; done
+  key=$key$rest
+  while IFS= read -r line; do
+    line=${line#--}
+    line=${line#loose[-_]}
+    # shellcheck disable=SC2254 # It is a pattern.
+    case $line in
+      $key=* | enable[-_]$key=*) value=${line#*=} ;;
+      $key | enable[-_]$key) value=ON ;;
+      skip[-_]$key | skip[-_]$key=* | disable[-_]$key | disable[-_]$key=*) value=OFF ;;
+    esac
+  done <<END
+$2
+END
+  printf '%s\n' "$value"
 }
 
 # my_option NAME: prints its value in the configuration.

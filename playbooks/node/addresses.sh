@@ -9,9 +9,22 @@ _node_resolve() {
   done | sort -u
 }
 
+# _node_words LINES: prints the words of the lines `NODE WORD,...`, without the `-` that stands for none.
+_node_words() {
+  local words
+  while read -r words words; do
+    while [ -n "$words" ]; do
+      [ "${words%%,*}" = - ] || echo "${words%%,*}"
+      case $words in *,*) words=${words#*,} ;; *) words= ;; esac
+    done
+  done <<END
+$1
+END
+}
+
 # _node_named_addresses: prints the addresses that the site file names.
 # shellcheck disable=SC2046,SC2086
-_node_named_addresses() { _node_resolve $vip $(printf '%s\n' "$all_address" | cut -d ' ' -f 2); }
+_node_named_addresses() { _node_resolve $vip $(_node_words "$all_address"); }
 
 # _node_sources: prints the addresses from which this node reaches those, with commas. It may use another network than its `address` is in.
 _node_sources() {
@@ -24,12 +37,13 @@ _node_sources() {
 }
 
 # _node_site_addresses SOURCES: prints all addresses of the site. SOURCES has a line `NODE ADDRESS,...` for each node that has answered.
-_node_site_addresses() { { _node_named_addresses; printf '%s\n' "$1" | cut -s -d ' ' -f 2 | tr , '\n'; } | grep '[.:]' | sort -u; }
+# shellcheck disable=SC2046,SC2086
+_node_site_addresses() { _node_resolve $vip $(_node_words "$all_address") $(_node_words "$1"); }
 
 # _node_knows_all SOURCES: whether each node has answered. Otherwise no address is known to be unused.
 _node_knows_all() { [ "$(printf '%s\n' "$1" | grep -c '[.:]')" = "$(printf '%s\n' "$all_address" | wc -l)" ]; }
 
 # _node_strangers CLIENTS SOURCES: prints the addresses in the lines `NODE ADDRESS,...` of CLIENTS that belong to no node, with commas.
 _node_strangers() {
-  printf '%s\n' "$1" | cut -s -d ' ' -f 2 | tr , '\n' | grep '[.:]' | grep -vxF -e "$(_node_site_addresses "$2")" | sort -u | paste -s -d , -
+  _node_words "$1" | grep -vxF -e "$(_node_site_addresses "$2")" | sort -u | paste -s -d , -
 }

@@ -230,7 +230,12 @@ fn the_role_at_the_next_start_is_that_of_the_last_option() {
     );
     prints(
         "_my_last_option",
-        &[["datadir", "--datadir=/a\n--datadir=/b c=d", "/b c=d"], ["port", "--report-port=1", ""]],
+        &[
+            ["datadir", "--datadir=/a\n--datadir=/b c=d", "/b c=d"],
+            ["port", "--report-port=1", ""],
+            ["log_bin", "--log-bin=/a\n--loose-disable_log_bin", "OFF"],
+            ["log_bin", "--skip-log-bin\n--enable-log-bin\n--log-bin-index=i", "ON"],
+        ],
     );
 }
 
