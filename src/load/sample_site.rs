@@ -39,8 +39,8 @@ pub fn plan_with_sample_site(playbook: &Playbook, index: usize, problems: &mut P
     }
 }
 
-/// The inputs without a value, and whether a site file must have one. To find that out, each one is left out once.
-pub fn open_inputs(playbook: &Playbook) -> Vec<(&str, &Input, bool)> {
+/// The wanted inputs without a value, and whether a site file must have one. To find that out, all procedures are planned without it.
+pub fn open_inputs(playbook: &Playbook, is_wanted: impl Fn(&str, &Input) -> bool) -> Vec<(&str, &Input, bool)> {
     let is_required = |name: &str| {
         let text = sample_site_without(playbook, &[], Some(name));
         let parsed = Site::parse("a sample site", &text, Path::new(""), &mut Problems::default());
@@ -50,7 +50,7 @@ pub fn open_inputs(playbook: &Playbook) -> Vec<(&str, &Input, bool)> {
         !found.list.is_empty()
     };
     let is_open = |i: &Input| i.default.is_none() && i.kind != InputKind::Secret;
-    let open = playbook.inputs.iter().filter(|(_, input)| is_open(input));
+    let open = playbook.inputs.iter().filter(|(name, input)| is_open(input) && is_wanted(name, input));
     let open = open.map(|(name, input)| (name.as_str(), input, is_required(name)));
     // `default-for` may have no value for the default of the other input.
     open.filter(|(_, input, is_required)| *is_required || input.default_for.is_empty()).collect()

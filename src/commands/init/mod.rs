@@ -273,6 +273,11 @@ fn as_named_in(folder: &Path, playbook: &str) -> String {
 fn ask_what(form: &mut Form, contacts: &mut Contacts) -> Result<String, Fatal> {
     let mut known = vec![(SERVICE.to_string(), "a service of your own, with its folders".to_string())];
     for (name, _) in list_playbooks(Path::new("."))?.into_iter().filter(|(name, _)| name != SERVICE) {
+        // Only the menu shows titles, and each costs the reading of a playbook.
+        if form.has("what") {
+            known.push((name, String::new()));
+            continue;
+        }
         let (path, text) = find_playbook(&name, Path::new(".")).unwrap_or_default();
         if let Some((playbook, _)) = parse_playbook(&path, &text, &mut Problems::default(), &mut Vec::new()) {
             known.push((name, playbook.title));

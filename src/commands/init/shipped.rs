@@ -43,17 +43,27 @@ pub(super) fn ask_route(form: &mut Form, playbook: &Playbook, all: &[Facts]) -> 
 }
 
 /// The inputs to ask for, and whether each is required.
-fn wanted<'p>(playbook: &'p Playbook, route: Option<&InputAnswer>) -> Vec<(&'p str, &'p Input, bool)> {
+fn wanted<'p>(playbook: &'p Playbook, answers: &[InputAnswer]) -> Vec<(&'p str, &'p Input, bool)> {
+    let route = answers.iter().find(|answer| answer.name == ROUTE);
+    let is_answered = |name: &str| answers.iter().any(|answer| answer.name == name);
+    // An input whose default depends on an answer was asked with that answer, if it is needed.
+    let is_decided = |name: &str| {
+        is_answered(name) || playbook.input(name).is_some_and(|it| it.default_for.iter().any(|(by, _)| is_answered(by)))
+    };
+    let is_settled = |input: &Input| input.default_for.iter().any(|(by, _)| by.value != ROUTE && is_decided(by));
+    let is_left = |name: &str, input: &Input| !is_answered(name) && !is_settled(input);
     let lacks_default = |input: &Input| {
         let (by, defaults) = input.default_for.iter().find(|(by, _)| by.value == ROUTE)?;
         route
             .filter(|route| route.name == by.value)
             .map(|route| defaults.iter().all(|(choice, _)| choice.value != route.value))
     };
-    let of_route =
-        playbook.inputs.iter().filter(|(_, input)| input.default.is_none() && lacks_default(input) == Some(true));
-    let others = open_inputs(playbook).into_iter().filter(|(_, input, _)| lacks_default(input).is_none());
-    of_route.map(|(name, input)| (name.as_str(), input, true)).chain(others).collect()
+    let of_route = playbook.inputs.iter().map(|(name, input)| (name.as_str(), input, true));
+    let of_route = of_route.filter(|(name, input, _)| {
+        input.default.is_none() && lacks_default(input) == Some(true) && is_left(name, input)
+    });
+    let others = open_inputs(playbook, |name, input| lacks_default(input).is_none() && is_left(name, input));
+    of_route.chain(others).collect()
 }
 
 /// `answers`: those that are known already.
@@ -63,15 +73,7 @@ pub(super) fn ask(
     mut answers: Vec<InputAnswer>,
     nodes: &mut [(NodeAnswer, Facts)],
 ) -> Result<Vec<InputAnswer>, Fatal> {
-    let mut wanted = wanted(playbook, answers.iter().find(|answer| answer.name == ROUTE));
-    let is_answered = |name: &str| answers.iter().any(|answer| answer.name == name);
-    // An input whose default depends on an answer was asked with that answer, if it is needed.
-    let is_decided = |name: &str| {
-        is_answered(name) || playbook.input(name).is_some_and(|it| it.default_for.iter().any(|(by, _)| is_answered(by)))
-    };
-    let is_settled = |input: &Input| input.default_for.iter().any(|(by, _)| by.value != ROUTE && is_decided(by));
-    wanted.retain(|(name, input, _)| !is_answered(name) && !is_settled(input));
-    for (name, input, is_required) in wanted {
+    for (name, input, is_required) in wanted(playbook, &answers) {
         let found = proposal(name, input, nodes).filter(|value| !is_of_another_system(value, &answers, nodes));
         let open = if is_required { "" } else { " (Enter: later)" };
         let prompt = format!("{}{open}", if input.prompt.is_empty() { name } else { &input.prompt });

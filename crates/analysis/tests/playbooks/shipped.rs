@@ -3,6 +3,7 @@
 use crate::joined::shipped_text;
 use crate::{complaints, parse, read};
 use hawiz_analysis::{Depth, examine};
+use hawiz_playbook::planner::scripts;
 
 const EXAMPLES: [&str; 11] =
     ["demo", "service", "postgres", "mariadb", "mysql", "valkey", "brest", "osmh", "pacemaker", "rhel-ha-aws", "xcat"];
@@ -38,6 +39,9 @@ fn check(depth: Depth) {
     for (name, playbook, site) in systems() {
         let (playbook, site) = parse(&playbook, &site).unwrap_or_else(|why| panic!("{name}: {why}"));
         wrong.extend(playbook.warnings.iter().map(|warning| format!("{name}: {}\n", warning.message)));
+        // The planner does not check the syntax of what hawiz ships. It does check the names, which it knows better.
+        let mistakes = scripts::wrong(&playbook).into_iter().filter(|it| !it.message.ends_with("is not a known name"));
+        wrong.extend(mistakes.map(|mistake| format!("{name}: {}\n", mistake.message)));
         let found = complaints(&examine(&playbook, &site, depth));
         wrong.extend((!found.is_empty()).then(|| format!("{name}\n{found}")));
     }

@@ -9,7 +9,7 @@ use crate::playbook::Playbook;
 use hawiz_core::catalog::{Function, Library, called, is_for_scripts, with_all_called};
 use hawiz_core::plan::Plan;
 use hawiz_core::shell::{Value, scan};
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
@@ -19,6 +19,12 @@ use std::sync::{Arc, OnceLock};
 struct PlaybookFunction {
     name: String,
     body: String,
+    /// A plan needs few of the functions, so a body is scanned when it is first needed.
+    scan: OnceCell<FunctionScan>,
+}
+
+#[derive(Debug)]
+struct FunctionScan {
     /// Names that it uses, names that must have a value, and names that it assigns.
     used: Vec<String>,
     needed: Vec<String>,
@@ -57,25 +63,31 @@ pub struct FunctionTable {
 
 impl FunctionTable {
     pub fn new(playbook: &Playbook) -> FunctionTable {
-        let scans: Vec<scan::ShellScan> = playbook.functions.iter().map(|(_, body)| scan::scan(body)).collect();
-        let owned = |all: &[&str]| all.iter().map(|n| n.to_string()).collect();
         let names = playbook.functions.iter().map(|(name, _)| name.value.clone());
         let by_name: BTreeMap<String, usize> = names.zip(0..).collect();
-        let own: Vec<PlaybookFunction> = std::iter::zip(&playbook.functions, &scans)
-            .map(|((name, body), scan)| PlaybookFunction {
-                name: name.value.clone(),
-                body: body.value.clone(),
-                used: owned(&scan.used),
-                needed: owned(&scan.needed),
-                assigned: owned(&scan.assigned),
-                calls: called(&by_name, &scan.words),
-                borrows: scan.words.iter().filter(|word| is_for_scripts(word)).map(|word| word.to_string()).collect(),
-            })
-            .collect();
+        let own = Vec::from_iter(playbook.functions.iter().map(|(name, body)| PlaybookFunction {
+            name: name.value.clone(),
+            body: body.value.clone(),
+            scan: OnceCell::new(),
+        }));
         // One library for all plans, so that each of its functions is scanned at most once.
         static LIBRARY: OnceLock<Arc<Library>> = OnceLock::new();
         let library = Arc::clone(LIBRARY.get_or_init(|| Arc::new(Library::read())));
         FunctionTable { library, own, by_name, needs: RefCell::default(), catalogue: RefCell::default() }
+    }
+
+    fn scan_of<'f>(&self, function: &'f PlaybookFunction) -> &'f FunctionScan {
+        function.scan.get_or_init(|| {
+            let scan = scan::scan(&function.body);
+            let owned = |all: &[&str]| all.iter().map(|n| n.to_string()).collect();
+            FunctionScan {
+                used: owned(&scan.used),
+                needed: owned(&scan.needed),
+                assigned: owned(&scan.assigned),
+                calls: called(&self.by_name, &scan.words),
+                borrows: scan.words.iter().filter(|word| is_for_scripts(word)).map(|word| word.to_string()).collect(),
+            }
+        })
     }
 
     pub fn needs(&self, text: &str, script: &scan::ShellScan) -> Rc<ScriptNeeds> {
@@ -84,7 +96,9 @@ impl FunctionTable {
         }
         let own = self.playbook_functions(&script.words);
         let of_library = self.library_functions(&script.words, &own).into_iter().map(|f| f.name.to_string());
-        let names = |of: fn(&PlaybookFunction) -> &Vec<String>| own.iter().flat_map(move |f| of(f)).map(String::as_str);
+        let names = |of: fn(&FunctionScan) -> &Vec<String>| {
+            own.iter().flat_map(move |f| of(self.scan_of(f))).map(String::as_str)
+        };
         let assigned: HashSet<&str> = names(|f| &f.assigned).collect();
         let needed: HashSet<&str> = names(|f| &f.needed).chain(script.needed.iter().copied()).collect();
         let mut seen = HashSet::new();
@@ -108,13 +122,13 @@ impl FunctionTable {
 
     /// Returns the playbook's functions that a script with these words needs, in order of definition.
     fn playbook_functions(&self, words: &[&str]) -> Vec<&PlaybookFunction> {
-        let all = with_all_called(called(&self.by_name, words), |i| &self.own[i].calls);
+        let all = with_all_called(called(&self.by_name, words), |i| &self.scan_of(&self.own[i]).calls);
         all.into_iter().map(|i| &self.own[i]).collect()
     }
 
     /// Returns the catalogue's functions that a script with these words and these functions of the playbook needs.
     fn library_functions(&self, words: &[&str], own: &[&PlaybookFunction]) -> Vec<&Function> {
-        let borrowed = own.iter().flat_map(|f| &f.borrows).map(String::as_str);
+        let borrowed = own.iter().flat_map(|f| &self.scan_of(f).borrows).map(String::as_str);
         self.library.called_by_script(&Vec::from_iter(words.iter().copied().chain(borrowed)))
     }
 
@@ -138,9 +152,9 @@ impl Planner<'_> {
             self.problem(&name.span, format!("the catalogue has a function `{}` of its own", name.value)).hint =
                 Some(hint);
         }
-        // An analysis follows a validation.
+        // An analysis follows a validation, and hawiz's tests check what it ships.
         let is_validated = self.world.origins.is_some();
-        for (_, body) in pb.functions.iter().filter(|_| !is_validated) {
+        for (_, body) in pb.functions.iter().filter(|(_, body)| !is_validated && pb.shipped_at(&body.span).is_none()) {
             let known = |name: &str| pb.inputs.iter().any(|(n, _)| n.value == name);
             for found in compile::misread(body, &scan::scan(body), known) {
                 let span = found.span.map_or(body.span.clone(), |part| pb.within(&body.span, body, part));

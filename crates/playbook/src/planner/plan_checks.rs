@@ -85,7 +85,8 @@ impl Planner<'_> {
         if self.world.origins.is_some() {
             return;
         }
-        self.scripts.extend(scripts);
+        // hawiz's tests check what it ships.
+        self.scripts.extend(scripts.into_iter().filter(|(_, span, _)| self.pb.shipped_at(span).is_none()));
         if self.scripts.len() >= BATCH_SIZE {
             self.syntax();
         }
@@ -93,6 +94,9 @@ impl Planner<'_> {
 
     /// Starts the syntax check of the scripts so far.
     pub(super) fn syntax(&mut self) {
+        if self.scripts.is_empty() {
+            return;
+        }
         let scripts = std::mem::take(&mut self.scripts);
         let checking = self.checking.get_or_insert_with(SyntaxChecker::new);
         checking.scripts.send(scripts).expect("the check of the scripts does not panic");

@@ -38,8 +38,10 @@ impl Written {
             written.text.push(c);
             written.foreign.extend(foreign.binary_search(&at).is_ok().then_some(place..written.text.len()));
         }
-        let comments = hawiz_core::shell::scan::scan(&written.text).comments;
-        written.foreign.retain(|at| !hawiz_core::shell::scan::is_in(&comments, at.start));
+        if !written.foreign.is_empty() {
+            let comments = hawiz_core::shell::scan::scan(&written.text).comments;
+            written.foreign.retain(|at| !hawiz_core::shell::scan::is_in(&comments, at.start));
+        }
         written
     }
 }
