@@ -7,6 +7,7 @@ Each build sets up a pair of its own. They take turns, so that a change in the s
 
 import multiprocessing
 import os
+import re
 import resource
 import subprocess
 import sys
@@ -107,6 +108,8 @@ def measure(playbook: str, program: str, rounds: int, incidents: int) -> list[Fi
     try:
         with before_hawiz(playbook) as hosts:
             hosts.program = [program]
+            # The lab copies every two seconds. With the default, a copy falls into few rounds.
+            hosts.site.write_text(re.sub(r"(?m)^copy_every = .*\n", "", hosts.site.read_text()))
             wizard(hosts)
             hosts.is_healthy()
             costs = [in_turn(cost_of, hosts, command) for _ in range(rounds) for command in COMMANDS]
