@@ -134,7 +134,10 @@ def after_a_power_cut_of_both_the_newest_append_only_file_counts(hosts: System) 
             for node in (hosts.active, hosts.standby):
                 hosts.power(node, how)
         guard_says(hosts, f"its data cannot be compared with that of {hosts.standby}")
-        hosts.hawiz("failover", "--from", hosts.active, "--yes", says="last seconds before that may be lost")
+        failover = ("failover", "--from", hosts.active, "--yes")
+        # A start of the former primary might keep more writes.
+        hosts.hawiz(*failover, code=4, says="--override data=REASON")
+        hosts.hawiz(*failover, "--override", "data=its file is not newer", says="last seconds before that may be lost")
         hosts.active, hosts.standby = hosts.standby, hosts.active
         hosts.hawiz("run", "rejoin", "--on", hosts.standby, "--yes", *hosts.answers("rejoin/replace-the-data-of-target", hosts.standby))
         is_healthy(hosts)
@@ -185,7 +188,7 @@ def a_guard_without_its_key_is_reported_and_repaired(hosts: System) -> None:
         hosts.on(node, "sed -i /hawiz-guard/d /root/.ssh/authorized_keys")
         # After some minutes, `status` no longer relies on the last login of the watcher.
         hosts.on(hosts.active, f"touch -c -d '-5 minutes' /run/hawiz-{KIND}.channels/reached")
-        assert node == hosts.active or "Permission denied" in " ".join(hosts.hawiz("status").split())
+        assert node == hosts.active or "Permission denied" in " ".join(hosts.hawiz("status", code=4).split())
         hosts.hawiz("check", "failover", "--strict", code=4, says="lacks the keys of the other nodes")
         hosts.hawiz("setup", "all", "--yes")
     is_healthy(hosts)

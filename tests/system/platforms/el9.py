@@ -142,7 +142,7 @@ def cron_jobs_keep_to_the_active_node(hosts: Site) -> None:
     hosts.hawiz("check", "failover", "--strict")
 
     hosts.on(hosts.standby, "echo '-* * * * * echo >>/run/user.log' | crontab -")
-    hosts.hawiz("status", says="a job in /var/spool/cron/root lacks its condition")
+    hosts.hawiz("status", code=4, says="a job in /var/spool/cron/root lacks its condition")
     hosts.hawiz("setup", "all", "--yes")
     assert jobs_that_run(hosts, hosts.standby) == {"other"}
 

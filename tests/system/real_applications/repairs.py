@@ -164,7 +164,7 @@ def jobs_run_on_the_active_node_until_uninstall(hosts: Site) -> None:
         echo '@yearly notes /usr/local/bin/tidy' >>/etc/cron.d/notes""")
     said = " ".join(hosts.hawiz("check", "failover", "--strict", code=4).split())
     assert all(f"file {path}" in said for path in ("/etc/systemd/system/poll.service", "/usr/local/bin/tidy", "/etc/tidy.env")), said
-    hosts.hawiz("status", says="a job in /etc/cron.d/notes lacks its condition")
+    hosts.hawiz("status", code=4, says="a job in /etc/cron.d/notes lacks its condition")
     hosts.hawiz("setup", "all", "--yes")
     run_only_on(hosts, A)
     hosts.hawiz("failover", "--yes")
