@@ -233,10 +233,10 @@ impl<P: FnMut(&LoginPrompt) -> LoginReply> Fleet<P> {
     /// worked on it, this one last. The node `here` needs no replica, because the journal is on the
     /// same machine.
     pub fn replicate_run(&mut self, files: RunFiles, control_hosts: &[String]) {
-        let files = Arc::new(files);
+        let source = Arc::new(replicate::ReplicaSource::new(files));
         for session in &mut self.sessions {
             session.control_hosts = control_hosts.join(" ");
-            session.replica.files = (session.connector.node.name != "here").then(|| Arc::clone(&files));
+            session.replica.source = (session.connector.node.name != "here").then(|| Arc::clone(&source));
         }
     }
     /// Returns the lock holder of a node and the claims of `run`, or of the holder. Changes no

@@ -18,7 +18,7 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use hawiz_journal::journal::RunFiles;
 use std::io::{Read, Write};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// The most that is sent before one request. The rest goes with the next ones.
@@ -29,10 +29,25 @@ const MAX_PLAN_SIZE: u64 = 64 << 20;
 /// by the time that the replica takes.
 const SLOW_LINK_RATE: u64 = 64 * 1024;
 
+/// What the replicas of all nodes are made from.
+pub struct ReplicaSource {
+    files: RunFiles,
+    packed_plan: OnceLock<Option<String>>,
+}
+
+impl ReplicaSource {
+    pub fn new(files: RunFiles) -> ReplicaSource {
+        ReplicaSource { files, packed_plan: OnceLock::new() }
+    }
+    fn packed_plan(&self) -> Option<&str> {
+        self.packed_plan.get_or_init(|| self.files.plan().map(|plan| pack_plan(&plan))).as_deref()
+    }
+}
+
 /// How much of the journal one node has.
 #[derive(Default)]
 pub struct ReplicaProgress {
-    pub files: Option<Arc<RunFiles>>,
+    pub source: Option<Arc<ReplicaSource>>,
     /// Enough other nodes have a replica.
     pub is_left_out: bool,
     /// Bytes of the journal that were sent, and those that have arrived for certain.
@@ -98,8 +113,8 @@ impl NodeSession {
     /// Queues the new lines of the journal before the next request. Returns how much longer the
     /// answer may take.
     pub fn queue_replica(&mut self) -> Duration {
-        let (Some(files), Some(HeldLock { run, generation, released }), Some(link)) =
-            (&self.replica.files, &self.held_lock, &mut self.link)
+        let (Some(source), Some(HeldLock { run, generation, released }), Some(link)) =
+            (&self.replica.source, &self.held_lock, &mut self.link)
         else {
             return Duration::ZERO;
         };
@@ -109,14 +124,14 @@ impl NodeSession {
         let mut bytes = 0;
         if self.replica.plan == HasPlan::No
             && !released
-            && let Some(plan) = files.plan()
+            && let Some(plan) = source.packed_plan()
         {
-            let line = [b"hz_plan ", run.as_bytes(), b" ", pack_plan(&plan).as_bytes()].concat();
+            let line = [b"hz_plan ", run.as_bytes(), b" ", plan.as_bytes()].concat();
             bytes += line.len();
             link.queue_before(&line);
             self.replica.plan = HasPlan::Sent;
         }
-        let lines = files.lines_from(self.replica.sent, CHUNK_SIZE);
+        let lines = source.files.lines_from(self.replica.sent, CHUNK_SIZE);
         if !lines.is_empty() {
             self.replica.sent += lines.len() as u64;
             let line =
@@ -129,9 +144,13 @@ impl NodeSession {
     pub fn syslog(&mut self, line: &str) {
         // Sends the line only over an existing connection that no step uses. It has no answer.
         if self.step.is_none() {
+            let had_plan = self.replica.plan;
             self.queue_replica();
             if let Some(link) = &mut self.link {
-                link.send();
+                // The plan goes with the next request, which is read in one piece. Alone, a shell would read it byte by byte.
+                if self.replica.plan == had_plan {
+                    link.send();
+                }
                 // A line break in a title must not begin a new log entry.
                 link.log(&hawiz_core::escape::escape_line(line));
             }
