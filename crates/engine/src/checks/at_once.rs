@@ -6,7 +6,7 @@
 use crate::Context;
 use crate::run::answers::{Freshness, Subject};
 use hawiz_core::node_client::LookCall;
-use hawiz_core::plan::{LookPurpose, Step, StepKind};
+use hawiz_core::plan::{LookPurpose, Phase, Step, StepKind};
 use std::time::Duration;
 
 /// A check that may take so long reads all data. It would delay the refusal of an earlier one.
@@ -45,10 +45,11 @@ fn is_at_head(cx: &Context) -> bool {
     cx.run.plan.failover.is_some() && cx.run.plan.lost_node().is_none() && !has_begun
 }
 
-/// The steps of the stages from this one on, until one has a condition or begins a phase.
+/// The steps of the stages from this one on, until one has a condition or needs a proof.
 fn unconditional_steps<'a>(cx: &Context<'_, 'a>, first: usize) -> impl Iterator<Item = &'a Step> {
     let stages = cx.run.plan.stages[first..].iter();
-    let stages = stages.take_while(|it| it.preconditions().next().is_none() && it.phase.is_none());
+    let stages = stages
+        .take_while(|it| it.preconditions().next().is_none() && matches!(it.phase, None | Some(Phase::Preparation)));
     stages.take_while(|it| !cx.run.begins_target_activation(it)).flat_map(|it| &it.steps)
 }
 
