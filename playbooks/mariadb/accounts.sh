@@ -5,18 +5,27 @@
 # could not follow.
 
 # _my_accounts CONDITION: prints the hosts of its accounts that may replicate and meet the condition.
-_my_accounts() { sql "set sql_mode = ''; select host from mysql.user where user = $(_my_text "$repl_user") and repl_slave_priv = 'Y' and ($1) order by 1" </dev/null; }
+_my_accounts() { _my_read_accounts "$1" && { [ -z "$my_answer" ] || printf '%s\n' "$my_answer"; }; }
+
+# _my_read_accounts CONDITION: sets my_answer to them.
+_my_read_accounts() {
+  _my_quote "$repl_user"
+  _my_read "set sql_mode = ''; select host from mysql.user where user = $my_quoted and repl_slave_priv = 'Y' and ($1) order by 1" </dev/null
+}
 
 # _my_account_hosts: prints all of them.
 _my_account_hosts() { _my_accounts true; }
 
 # _my_fits ADDRESS...: prints the condition that an account admits one of them. One with a netmask may.
 _my_fits() {
-  local address host by_name condition="host like '%/%'"
+  local address host by_name=unknown condition="host like '%/%'"
   # A reverse look-up waits long if no name server answers, and only an account with a host name needs it.
-  by_name=$(_my_accounts "host rlike '[a-z]' and host not rlike ':|^localhost\$'") || by_name=unknown
+  if _my_read_accounts "host rlike '[a-z]' and host not rlike ':|^localhost\$'"; then by_name=$my_answer; fi
   for address; do
-    for host in "$address" $([ -z "$by_name" ] || getent hosts "$address" || :); do condition="$condition or $(_my_text "$host") like host"; done
+    for host in "$address" ${by_name:+$(getent hosts "$address" || :)}; do
+      _my_quote "$host"
+      condition="$condition or $my_quoted like host"
+    done
   done
   echo "($condition)"
 }
@@ -38,10 +47,11 @@ _my_is_for_nodes() {
 
 # _my_addresses_without_account: prints each address of the site that lacks such an account.
 _my_addresses_without_account() {
-  local address found
+  local address serves
+  serves=$(_my_is_for_nodes)
   for address in $(_node_site_addresses "$all_my_sources"); do
-    found=$(_my_accounts "$(_my_fits "$address") and $(_my_is_for_nodes)") || return
-    [ -n "$found" ] || echo "$address"
+    _my_read_accounts "$(_my_fits "$address") and $serves" || return
+    [ -n "$my_answer" ] || echo "$address"
   done
 }
 
@@ -150,9 +160,9 @@ _my_grants_for_a_copy() {
   my_said=$(_my_accounts "$(_my_fits_a_node) and $(_my_is_for_nodes)") || return
   printf '%s\n' "$my_said" | while read -r my_one; do
     [ -n "$my_one" ] || continue
-    my_name=$(_my_text "$repl_user")@$(_my_text "$my_one")
-    my_x=$(sql "set sql_mode = ''; show grants for $my_name" </dev/null) || exit
-    my_x=$(_my_lacking_rights "$my_x" SELECT "SHOW VIEW" TRIGGER EVENT RELOAD "LOCK TABLES" "BINLOG MONITOR|REPLICATION CLIENT")
+    _my_quote "$repl_user" && my_name=$my_quoted && _my_quote "$my_one" && my_name=$my_name@$my_quoted
+    _my_read "set sql_mode = ''; show grants for $my_name" </dev/null || exit
+    my_x=$(_my_lacking_rights "$my_answer" SELECT "SHOW VIEW" TRIGGER EVENT RELOAD "LOCK TABLES" "BINLOG MONITOR|REPLICATION CLIENT")
     [ -z "$my_x" ] || printf '%s\n' "set sql_mode = ''; grant $my_x on *.* to $my_name;"
   done
 }

@@ -42,7 +42,7 @@ _my_supported() {
     echo "$node takes writes and replicates from the source $link_host, which is not a node of the site file. A failover would not move that connection" >&2
     return 1
   fi
-  my_said=$(_my_fields "show master status") || return
+  _my_read_fields "show master status" && my_said=$my_answer || return
   my_x=${link_filters:-$my_filters}$(printf '%s\n' "$my_said" | sed -n 's/^ *\(Binlog_[A-Za-z]*_DB\): \(..*\)/ \1=\2/p' | tr -d '\n')
   [ -n "$my_x" ] || return 0
   my_said=$(my_lacks | grep -e log_bin -e log_slave_updates -e bind_address | paste -s -d , -)
@@ -52,12 +52,14 @@ _my_supported() {
 
 # _my_lacking_rights GRANTS RIGHT...: prints the rights on *.* that the output of SHOW GRANTS lacks. A|B means one of the two.
 _my_lacking_rights() {
-  local line right has='' lacks=''
-  while IFS= read -r line; do
+  local line right has='' lacks='' rest="$1
+"
+  while [ -n "$rest" ]; do
+    line=${rest%%"
+"*}
+    rest=${rest#"$line"?}
     case $line in 'GRANT '*' ON *.* TO '*) line=${line#GRANT } has="$has, ${line% ON \*.\* TO *}," ;; esac
-  done <<END
-$1
-END
+  done
   shift
   case $has in *", ALL PRIVILEGES,"*) return ;; esac
   for right; do

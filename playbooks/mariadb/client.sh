@@ -34,18 +34,28 @@ sql() {
 }
 
 # _my_rows TEXT: the same for a statement that does not wait for the binary log.
-_my_rows() {
-  # The shared client prints the names of the columns, because `show slave status` needs them.
-  if _my_as_one_line "$1" && _my_ask_shared "$my_one_line"; then printf %s "${node_answer#*"
-"}"; else _my_client -NB -e "$1"; fi
+_my_rows() { if _my_shared_rows "$1"; then printf %s "$node_answer"; else _my_client -NB -e "$1"; fi; }
+
+# _my_read TEXT: sets my_answer to the rows of `sql`. With the shared client, that needs no process.
+_my_read() {
+  _my_is_not_stuck || return
+  if _my_shared_rows "$1"; then my_answer=${node_answer%?}; else my_answer=$(_my_client -NB -e "$1"); fi
 }
 
-# _my_fields STATEMENT...: prints each column of the results as `NAME: VALUE`.
-_my_fields() {
+# _my_shared_rows TEXT: sets node_answer, or fails if the shared client cannot be asked.
+_my_shared_rows() {
+  _my_as_one_line "$1" && _my_ask_shared "$my_one_line" || return
+  # It prints the names of the columns, because `show slave status` needs them.
+  node_answer=${node_answer#*"
+"}
+}
+
+# _my_read_fields STATEMENT...: sets my_answer to each column of the results, as `NAME: VALUE`.
+_my_read_fields() {
   local statement text=''
   for statement; do text="$text$statement\\G"; done
   _my_is_not_stuck || return
-  if _my_ask_shared "$text"; then printf %s "$node_answer"; else _my_client --column-names -e "$text"; fi
+  if _my_ask_shared "$text"; then my_answer=${node_answer%?}; else my_answer=$(_my_client --column-names -e "$text"); fi
 }
 
 # _my_ask_shared TEXT: by the client that the checks of a survey share. The next one must get neither the mode nor the snapshot of this one.

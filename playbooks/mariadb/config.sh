@@ -43,16 +43,21 @@ _my_find_default_data() {
   [ -n "$my_default_data" ] || { echo "$my_server on $node does not report its data directory. Set datadir in its configuration" >&2; return 126; }
 }
 
-# _my_options: prints the options that the server gets at its next start, from all files.
-_my_options() { my_print_defaults ${node_defaults:+"--defaults-file=$node_defaults"} --mysqld || return 126; }
+# _my_options: prints the options that the server gets at its next start, from all files. It replaces the shell, so call it in `$(...)`.
+_my_options() { exec my_print_defaults ${node_defaults:+"--defaults-file=$node_defaults"} --mysqld; }
 
 # _my_last_option NAME OPTIONS: prints the value that counts. An option without a value is ON, and OFF after `skip` or `disable`.
 _my_last_option() {
   local rest="$1" key='' line value=''
   while :; do case $rest in *_*) key="$key${rest%%_*}[-_]" rest=${rest#*_} ;; *) break ;; esac; done
   key=$key$rest
-  while IFS= read -r line; do
-    line=${line#--}
+  # Some shells write a here-document to the disk, which may be full.
+  rest="$2
+"
+  while [ -n "$rest" ]; do
+    line=${rest%%"
+"*}
+    rest=${rest#"$line"?} line=${line#--}
     line=${line#loose[-_]}
     # shellcheck disable=SC2254 # It is a pattern.
     case $line in
@@ -60,9 +65,7 @@ _my_last_option() {
       $key | enable[-_]$key) value=ON ;;
       skip[-_]$key | skip[-_]$key=* | disable[-_]$key | disable[-_]$key=*) value=OFF ;;
     esac
-  done <<END
-$2
-END
+  done
   printf '%s\n' "$value"
 }
 

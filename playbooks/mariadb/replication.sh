@@ -5,10 +5,10 @@
 # my_field NAME TEXT: of `show slave status`.
 my_field() { printf '%s\n' "$2" | sed -n "s/^ *$1: //p"; }
 
-# my_slave [STATEMENT]: the status of all connections to a source, and the result of another statement in the same form.
-my_slave() { _my_fields "show all slaves status" "$@"; }
+# _my_read_slave [STATEMENT]: sets my_answer to the status of all connections to a source, and the result of another statement in the same form.
+_my_read_slave() { _my_read_fields "show all slaves status" "$@"; }
 
-# _my_read_link TEXT: sets my_links, the number of connections, and the variables link_* from the text of my_slave. Of several connections the one
+# _my_read_link TEXT: sets my_links, the number of connections, and the variables link_* from the text of _my_read_slave. Of several connections the one
 # to the address counts. A promotion waits for it, so it starts no program.
 _my_read_link() {
   my_links=0 link_name='' link_host='' link_port='' link_source='' link_io='' link_sql='' link_state='' link_late='' link_delay=0 link_gtid=''
@@ -68,8 +68,9 @@ _my_read_link() {
 
 # _my_link: reads the connection of this node, see _my_read_link.
 _my_link() {
-  my_said=$(my_slave "select @@global.server_id Own_id, @@gtid_slave_pos Own_applied, @@gtid_binlog_pos Own_logged,
-    @@rpl_semi_sync_master_enabled + 0 Own_semi, @@slave_parallel_threads Own_workers") || return
+  _my_read_slave "select @@global.server_id Own_id, @@gtid_slave_pos Own_applied, @@gtid_binlog_pos Own_logged,
+    @@rpl_semi_sync_master_enabled + 0 Own_semi, @@slave_parallel_threads Own_workers" || return
+  my_said=$my_answer
   _my_read_link "$my_said" && _my_read_relay_log
 }
 
@@ -92,8 +93,15 @@ _my_use_link() {
 
 # _my_node_at HOST [LINE]: prints the node that has this address or name, or the virtual IP. Fails for a host outside the site.
 _my_node_at() {
-  my_known=$(printf '%s\n' ${vip:+"$vip $vip"} "$all_address" "${2-}")
-  printf '%s\n' "$my_known" | awk -v "host=$1" '$2 == host { print $1; found = 1; exit } END { exit !found }' && return
+  my_known="
+${vip:+$vip $vip}
+$all_address
+${2-}
+"
+  my_name=${my_known%%" $1
+"*}
+  if [ -n "$1" ] && [ "$my_name" != "$my_known" ]; then echo "${my_name##*"
+"}"; return 0; fi
   my_these=$(echo "$1"; timeout 3 getent ahosts "$1" | cut -d ' ' -f 1)
   printf '%s\n' "$my_known" | {
     while read -r my_name my_at; do
@@ -436,7 +444,7 @@ _my_followers() {
 # _my_still_receives: whether this standby still receives transactions that only the silent primary can have sent.
 _my_still_receives() {
   heard() {
-    heard_now=$(my_slave)
+    _my_read_slave && heard_now=$my_answer || heard_now=
     if [ "$(my_field Slave_IO_Running "$heard_now")" != Yes ]; then return; fi
     my_field "\(Master_Log_File\|Read_Master_Log_Pos\)" "$heard_now"
   }

@@ -9,9 +9,12 @@ there() {
 }
 
 # _my_text TEXT: prints it as a string of SQL, for sql_mode = ''.
-_my_text() {
+_my_text() { _my_quote "$1" && printf '%s\n' "$my_quoted"; }
+
+# _my_quote TEXT: sets my_quoted to that string.
+_my_quote() {
   case $1 in *[\\\']*) set -- "$(printf '%s\n' "$1" | sed "s/[\\\\']/\\\\&/g")" ;; esac
-  printf "'%s'\n" "$1"
+  my_quoted="'$1'"
 }
 
 # _my_status NAME: prints this status variable as an expression of SQL.
@@ -89,7 +92,7 @@ my_runs() {
 my_role() {
   # Only MariaDB reads such a comment.
   set -- "select if(0 /*M! + 1 */, if(@@global.read_only in ('0', 'OFF'), 'primary', 'standby'), 'mysql'), substring_index(user(), '@', -1)"
-  if my_now=$(_my_rows "$1" 2>&1); then
+  if { _my_shared_rows "$1" && my_now=${node_answer%?}; } || my_now=$(_my_rows "$1" 2>&1); then
     case $my_now in mysql[[:space:]]*) _my_refuse_mysql; return 126 ;; esac
     case ${my_now#???????[[:space:]]} in
       localhost | 127.0.0.1 | ::1) case $my_now in primary* | standby*) echo "${my_now%%[[:space:]]*}"; return 0 ;; esac ;;

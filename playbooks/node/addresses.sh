@@ -11,15 +11,18 @@ _node_resolve() {
 
 # _node_words LINES: prints the words of the lines `NODE WORD,...`, without the `-` that stands for none.
 _node_words() {
-  local words
-  while read -r words words; do
+  local words rest="$1
+"
+  while [ -n "$rest" ]; do
+    words=${rest%%"
+"*}
+    rest=${rest#"$words"?}
+    case $words in *' '*) words="${words#* }," ;; *) continue ;; esac
     while [ -n "$words" ]; do
-      [ "${words%%,*}" = - ] || echo "${words%%,*}"
-      case $words in *,*) words=${words#*,} ;; *) words= ;; esac
+      case $words in -,* | ,*) ;; *) echo "${words%%,*}" ;; esac
+      words=${words#*,}
     done
-  done <<END
-$1
-END
+  done
 }
 
 # _node_named_addresses: prints the addresses that the site file names.

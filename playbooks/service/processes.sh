@@ -10,14 +10,18 @@ _sv_processes() {
   local groups line root
   [ $# != 0 ] || return 0
   groups=$(_host_units ControlGroup "$@" 2>/dev/null) || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
-  while IFS= read -r line; do
+  # Some shells write a here-document to the disk, which may be full.
+  groups="$groups
+"
+  while [ -n "$groups" ]; do
+    line=${groups%%"
+"*}
+    groups=${groups#"$line"?}
     case $line in /?*) ;; *) continue ;; esac
     root=/sys/fs/cgroup
     [ -d "$root$line" ] || root=$root/systemd
     _sv_processes_below "$root$line"
-  done <<END
-$groups
-END
+  done
 }
 
 # _sv_processes_below FOLDER: prints those of a cgroup and of the cgroups in it.

@@ -39,11 +39,15 @@ _host_units() {
   [ $# != 0 ] || return 0
   case ${_host_kept-} in *",$_property,"*) [ "${_host_kept#* }" != "$*" ] || _said=$_host_said ;; esac
   [ -n "$_said" ] || _said=$(systemctl show -p "$_property" "$@") || return 126
-  while IFS= read -r _line; do
+  # Some shells write a here-document to the disk, which may be full.
+  _said="$_said
+"
+  while [ -n "$_said" ]; do
+    _line=${_said%%"
+"*}
+    _said=${_said#"$_line"?}
     case $_line in "$_property="*) printf '%s\n' "${_line#*=}"; _code=0 ;; esac
-  done <<END
-$_said
-END
+  done
   # A list without items is left out.
   case $_property in Exec* | EnvironmentFiles) ;; *) return "$_code" ;; esac
 }
