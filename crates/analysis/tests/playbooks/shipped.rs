@@ -39,9 +39,7 @@ fn check(depth: Depth) {
     for (name, playbook, site) in systems() {
         let (playbook, site) = parse(&playbook, &site).unwrap_or_else(|why| panic!("{name}: {why}"));
         wrong.extend(playbook.warnings.iter().map(|warning| format!("{name}: {}\n", warning.message)));
-        // The planner does not check the syntax of what hawiz ships. It does check the names, which it knows better.
-        let mistakes = scripts::wrong(&playbook).into_iter().filter(|it| !it.message.ends_with("is not a known name"));
-        wrong.extend(mistakes.map(|mistake| format!("{name}: {}\n", mistake.message)));
+        wrong.extend(scripts::malformed(&playbook).iter().map(|mistake| format!("{name}: {}\n", mistake.message)));
         let found = complaints(&examine(&playbook, &site, depth));
         wrong.extend((!found.is_empty()).then(|| format!("{name}\n{found}")));
     }

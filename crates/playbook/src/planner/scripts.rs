@@ -14,7 +14,16 @@ use std::ops::Range;
 
 /// Returns the mistakes of all scripts with their places.
 pub fn wrong(pb: &Playbook) -> Vec<Problem> {
-    let (scripts, words) = (texts(pb), mentioned(&pb.source));
+    examine(pb, Some(&mentioned(&pb.source)))
+}
+
+/// The same without unknown names. The planner does not look for these mistakes in what hawiz ships.
+pub fn malformed(pb: &Playbook) -> Vec<Problem> {
+    examine(pb, None)
+}
+
+fn examine(pb: &Playbook, known_words: Option<&HashSet<String>>) -> Vec<Problem> {
+    let scripts = texts(pb);
     let inputs = |name: &str| pb.inputs.iter().any(|(n, _)| n.value == name);
     let mut out = Vec::new();
     let mut whole: Vec<(&(&str, &Range<usize>), bool)> = Vec::new();
@@ -22,7 +31,7 @@ pub fn wrong(pb: &Playbook) -> Vec<Problem> {
         let (text, span) = script;
         let scan = scan::scan(text);
         let mut found = compile::misread(text, &scan, inputs);
-        found.extend(unknown(&words, text, &scan));
+        found.extend(known_words.into_iter().flat_map(|words| unknown(words, text, &scan)));
         out.extend(found.into_iter().map(|p| {
             let at = p.span.clone().map_or_else(|| (*span).clone(), |part| pb.within(span, text, part));
             p.at(at)
