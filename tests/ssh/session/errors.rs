@@ -121,7 +121,8 @@ fn a_command_that_only_reads_gives_up_a_silent_host_and_awaits_a_slow_one() {
 fn the_name_is_unknown() {
     let Some(server) = Server::default().start() else { return };
     let mut node = server.node();
-    node.address = Some("no-such-host.invalid".into());
+    // The resolver knows that without a name server.
+    node.address = Some("no-such-host..invalid".into());
     refused("no-such-name", node, &server, Duration::from_secs(11));
 }
 
