@@ -128,7 +128,10 @@ xcat_mysql() { if command -v mysql >/dev/null 2>&1; then mysql "$@"; else mariad
 # _xcat_psql ARGUMENT...: runs PostgreSQL's client. Debian's `psql` is a Perl script that takes longer than a query.
 _xcat_psql() {
   local program
-  for program in /usr/lib/postgresql/*/bin/psql psql; do [ ! -x "$program" ] || break; done
+  program=$(command -v psql) || program=psql
+  if [ "$program" -ef /usr/share/postgresql-common/pg_wrapper ]; then
+    for program in /usr/lib/postgresql/*/bin/psql psql; do [ ! -x "$program" ] || break; done
+  fi
   "$program" "$@"
 }
 
