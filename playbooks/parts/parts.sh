@@ -45,8 +45,8 @@ _part_runs() {
   if [ -n "$pid" ]; then
     pid=${pid%%[!0-9]*}
     # Another program may have given up its port or its pid file at the same moment.
-    printf '%s %s\n' "its check fails, but process $(_part_label "$pid") still runs, which may be part of it, judging by a pid file or a port." \
-      "If so, and it hangs: kill $pid. If not: rm '$(_part_notes "$part")'" >&2
+    printf '%s %s\n' "its check fails, but process $(_part_label "$pid") still runs, and a pid file or a port linked it to the service." \
+      "If it hangs: kill $pid. If it belongs to another program: sed -i '/^$pid /d' '$(_part_notes "$part")'" >&2
     return 0
   fi
   [ "$result" != stopped ] || return 1

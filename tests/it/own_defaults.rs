@@ -97,29 +97,35 @@ fn a_process_without_a_mark_is_awaited_if_the_stop_has_removed_its_pid_file() {
 }
 
 #[test]
-fn a_process_that_is_known_only_by_its_pid_file_can_be_dismissed() {
-    let cluster = written_by_init("touch ~/$node", "rm -f ~/$node", "test -e ~/$node || kill -0 $(cat ~/$node.pid)");
-    let mut other = std::process::Command::new("sleep").arg("300").spawn().unwrap();
-    cluster.write_file("home/a.pid", &other.id().to_string());
+fn a_process_that_is_known_only_by_its_pid_file_is_dismissed_alone() {
+    let check = "test -e ~/$node || kill -0 $(cat ~/$node.pid) $(cat ~/$node.2.pid)";
+    let cluster = written_by_init("touch ~/$node", "rm -f ~/$node", check);
+    let files = ["home/a.pid", "home/a.2.pid"];
+    let mut others = files.map(|file| {
+        let other = std::process::Command::new("sleep").arg("60").spawn().unwrap();
+        cluster.write_file(file, &other.id().to_string());
+        other
+    });
     cluster.hawiz(&["setup", "--on", "a", "--yes"]).exits_with(0);
-    fs::remove_file(cluster.dir.join("home/a.pid")).unwrap();
-    let ask = || {
-        let ended = cluster.hawiz(&["activate", "--on", "b", "--dryrun"]);
-        Vec::from_iter(format!("{}{}", ended.out, ended.err).split_whitespace()).join(" ")
-    };
-    let before = ask();
+    files.iter().for_each(|file| fs::remove_file(cluster.dir.join(file)).unwrap());
     let notes = cluster.dir.join(format!("home/.local/state/hawiz-web{0}.a.web{0}.processes", std::process::id()));
-    let removed = fs::remove_file(&notes);
-    let after = ask();
-    other.kill().unwrap();
-    other.wait().unwrap();
-    removed.unwrap();
-    assert!(
-        before.contains(&format!("process {} (sleep) still runs, which may be part of it", other.id())),
-        "{before}"
-    );
-    assert!(before.contains(&format!("If not: rm '{}'", notes.display())), "{before}");
-    assert!(!after.contains("still runs"), "{after}");
+    let mut named = Vec::new();
+    for _ in 0..3 {
+        let ended = cluster.hawiz(&["activate", "--on", "b", "--dryrun"]);
+        let said = Vec::from_iter(format!("{}{}", ended.out, ended.err).split_whitespace()).join(" ");
+        let remedy = |pid: &u32| format!("sed -i '/^{pid} /d' '{}'", notes.display());
+        let pid = others.iter().map(|other| other.id()).find(|pid| said.contains(&remedy(pid)));
+        assert_eq!(said.contains("still runs"), pid.is_some(), "{said}");
+        if let Some(pid) = pid {
+            assert!(std::process::Command::new("sh").args(["-c", &remedy(&pid)]).status().unwrap().success());
+        }
+        named.push(pid);
+    }
+    for other in &mut others {
+        other.kill().unwrap();
+        other.wait().unwrap();
+    }
+    assert!(matches!(named[..], [Some(first), Some(second), None] if first != second), "{named:?}");
 }
 
 #[test]
