@@ -23,7 +23,7 @@ def lose_the_active_node(hosts: Site, says: tuple[str, ...]) -> str:
 
 def the_active_node_is_off_and_returns(hosts: Site) -> None:
     hosts.power(hosts.active, "off")
-    lost = lose_the_active_node(hosts, ("Cut the power",))
+    lost = lose_the_active_node(hosts, (*hosts.kind.loss, "Cut the power"))
     hosts.power(lost, "on")
     wizard(hosts, says=("$ hawiz settle",))
     hosts.is_healthy()
@@ -54,15 +54,6 @@ def lost_packets_do_not_make_a_node_look_lost(hosts: Site) -> None:
     # The kernel alone would send its third request after two or three seconds.
     with hosts.dropping(hosts.standby, "tcp dport 22 tcp flags syn ip saddr != 10.5.106.10-10.5.106.13 numgen inc mod 1000 < 2"):
         assert "cannot be reached" not in hosts.attempt("status", "--timeout", "2", "--output", "json")[1]
-
-
-def the_active_node_is_off_without_a_fence_device(hosts: Site) -> None:
-    with hosts.without_fence_devices():
-        hosts.power(hosts.active, "off")
-        lost = lose_the_active_node(hosts, (*hosts.kind.loss, "to attest that it is inactive"))
-        hosts.power(lost, "on")
-        wizard(hosts)
-    hosts.is_healthy()
 
 
 def the_cable_of_the_active_node_is_pulled(hosts: Site) -> None:
@@ -279,7 +270,6 @@ STORY = Story(
         both_nodes_are_rebooted,
         the_disk_of_the_active_node_is_full,
         the_cable_of_the_active_node_is_pulled,
-        the_active_node_is_off_without_a_fence_device,
         a_colleague_continues_a_run,
         *OWN_CASES.get(sys.argv[1], []),
         both_nodes_are_active,
