@@ -58,6 +58,11 @@ pub struct Preview {
 pub type Previewer<'a> = &'a dyn Fn(Procedure, &[String]) -> Result<Vec<Preview>, Fatal>;
 
 impl Preview {
+    /// Whether the run would only repeat these checks.
+    pub fn is_idle(&self) -> bool {
+        self.changes.is_empty() && self.obstacles.is_empty()
+    }
+
     pub fn likely_changes(&self) -> impl Iterator<Item = String> {
         self.changes.iter().filter(|change| change.is_likely()).map(ListedChange::describe)
     }

@@ -10,9 +10,11 @@ mod serving;
 mod site;
 
 use crate::cli::{FailoverArgs, GlobalArgs, OutputArg, RunArgs};
-use crate::console::{CommandResult, is_interactive};
+use crate::console::{CommandResult, is_interactive, print_wrapped};
 use crate::load::{LoadedSite, System};
+use crate::runner::preview;
 use crate::runner::series::{each_node, each_system, in_turn, run_on};
+use hawiz_control::setup::Preview;
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_playbook::planner::candidate_nodes;
@@ -54,7 +56,13 @@ pub(super) fn run(
         }
         let mut nodes = nodes(system, &named)?;
         if is_for_all && is_exclusive && !args.offline {
-            serving::spare(system, &mut nodes, args)?;
+            let previews = preview::of_nodes(system, Procedure::Setup, &nodes, args)?;
+            serving::spare(system, &mut nodes, &previews, args)?;
+            if previews.iter().all(Preview::is_idle) && !wants_each_run(common, args) {
+                preview::print_warnings(common, &previews);
+                print_wrapped(site::ALREADY_SET_UP);
+                nodes.clear();
+            }
         }
         let exit = each_node(system, &Procedure::Setup, &nodes, |_| args)?;
         if exit == Exit::Ok && is_for_all && is_exclusive && !args.dryrun && common.output != Some(OutputArg::Json) {
@@ -62,6 +70,11 @@ pub(super) fn run(
         }
         Ok(exit)
     })
+}
+
+/// Whether the output or the answers are about the runs, so that even one without a change is needed.
+fn wants_each_run(common: &GlobalArgs, args: &RunArgs) -> bool {
+    args.dryrun || args.set.answers.is_some() || common.output == Some(OutputArg::Json)
 }
 
 /// Each of these procedures works on all nodes.

@@ -5,30 +5,34 @@ use crate::console::warn;
 use crate::load::System;
 use crate::runner::preview;
 use crate::runner::situation::present;
+use hawiz_control::setup::Preview;
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 
-/// Removes each such node from `nodes` if its `setup` would interrupt the service, and says so.
-pub(super) fn spare(system: &System, nodes: &mut Vec<String>, args: &RunArgs) -> Result<(), Fatal> {
-    for node in present(system)?.serving_nodes().into_iter().map(String::from) {
-        if nodes.contains(&node) {
-            spare_node(system, node, nodes, args)?;
-        }
+/// Removes each such node from `nodes` if its `setup` would interrupt the service, and says so. `previews`: those of `setup`.
+pub(super) fn spare(
+    system: &System,
+    nodes: &mut Vec<String>,
+    previews: &[Preview],
+    args: &RunArgs,
+) -> Result<(), Fatal> {
+    let interrupting = Vec::from_iter(previews.iter().filter(|it| it.interrupts_service).map(|it| it.node.as_str()));
+    if interrupting.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    let now = present(system)?;
+    let mut serving = now.serving_nodes().into_iter().filter(|node| interrupting.contains(node));
+    serving.try_for_each(|node| spare_node(system, node.into(), nodes, args))
 }
 
 fn spare_node(system: &System, node: String, nodes: &mut Vec<String>, args: &RunArgs) -> Result<(), Fatal> {
-    let preview = |procedure| {
-        preview::of_nodes(system, procedure, std::slice::from_ref(&node), args).map(|mut all| all.remove(0))
+    let can_be_adopted = || -> Result<bool, Fatal> {
+        Ok(preview::of_nodes(system, Procedure::Adopt, std::slice::from_ref(&node), args)?[0].obstacles.is_empty())
     };
-    if !preview(Procedure::Setup)?.interrupts_service {
-        return Ok(());
-    }
     let finish = SuggestedCommand::Other("setup all --finish".into());
     // The setup of another node would put that node's data on the shared storage.
-    if system.files()?.playbook.has_shipped(Procedure::Adopt) && !preview(Procedure::Adopt)?.obstacles.is_empty() {
+    if system.files()?.playbook.has_shipped(Procedure::Adopt) && !can_be_adopted()? {
         let text =
             format!("no node was set up: {node} serves and must be set up first, and that would stop its service");
         return Err(

@@ -16,6 +16,8 @@ use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 
+pub(super) const ALREADY_SET_UP: &str = "the nodes are already set up";
+
 /// `nodes`: those of each system.
 pub(super) fn set_up(
     systems: &[&System],
@@ -167,7 +169,7 @@ fn show(system: &System, proposal: &mut Proposal, active: &str, args: &RunArgs) 
     match proposal.procedure {
         _ if is_needed => {}
         Procedure::Adopt => print_wrapped("the nodes are already managed by hawiz"),
-        _ => print_wrapped("the nodes are already set up"),
+        _ => print_wrapped(ALREADY_SET_UP),
     }
     Ok(is_needed)
 }

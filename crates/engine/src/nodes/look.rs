@@ -9,7 +9,7 @@ use crate::run::answers::{Freshness, Subject};
 use crate::run::reply::{LookRequest, LookResult, ends};
 use crate::{EngineResult, Halt};
 use hawiz_core::node_client::{LONGEST, LookReply};
-use hawiz_core::plan::{Location, Look, LookPurpose, Step, drill};
+use hawiz_core::plan::{Location, Look, LookPurpose, Procedure, Step, drill};
 use hawiz_core::records::event::Event;
 use hawiz_core::shell::Value;
 use hawiz_core::spelling;
@@ -52,7 +52,12 @@ impl Nodes<'_> {
                 reply
             }));
         }
-        let mut replies = self.client.look_all(&calls).into_iter();
+        // A set-up has many checks with several queries each, and no outage that a shared client could prolong.
+        let replies = match run.plan.procedure == Procedure::Setup {
+            true => self.client.look_all_together(&calls),
+            false => self.client.look_all(&calls),
+        };
+        let mut replies = replies.into_iter();
         run.with_one_write(|run| {
             self.observe_service(run)?;
             let mut all = Vec::new();
