@@ -4,13 +4,12 @@
 # _guard_is_loaded UNIT: fails unless systemd asks the guard before it starts this unit, now and after its next reload. An empty
 # assignment in a later drop-in clears the list before it.
 _guard_is_loaded() {
+  local _lines _line
   guard_said=$(systemctl show -p Id -p LoadState -p DropInPaths "$1") || return 126
-  guard_id='' guard_paths=''
-  while IFS= read -r guard_line; do
-    case $guard_line in Id=*) guard_id=${guard_line#*=} ;; DropInPaths=*) guard_paths=${guard_line#*=} ;; esac
-  done <<END
-$guard_said
-END
+  guard_id='' guard_paths='' _lines=$guard_said
+  while _host_next_line; do
+    case $_line in Id=*) guard_id=${_line#*=} ;; DropInPaths=*) guard_paths=${_line#*=} ;; esac
+  done
   case $guard_said in
     *LoadState=not-found*) echo "there is no unit $1, so the boot guard has no effect. Name the current unit in the site file" >&2; return 1 ;;
     *"-hawiz-guard-$(_guard_name).conf"*) ;;

@@ -11,7 +11,7 @@ _manager_parts() {
 _my_no_manager() {
   _manager_is_absent || return
   if _my_is_down; then my_x=$(my_option wsrep_on); else
-    my_x=$(sql "select max(variable_value) from information_schema.global_variables where variable_name = 'wsrep_on'")
+    _my_read "show global variables like 'wsrep_on'" && my_x=${my_answer#*[[:space:]]}
   fi || return
   ! _my_is_on "$my_x" || { echo "$node belongs to a Galera cluster (wsrep_on). This playbook does not support that" >&2; return 1; }
 }
@@ -23,11 +23,11 @@ _my_supported() {
   _my_is_down || :
   my_state=$my_now
   if [ "$my_state" = down ]; then echo "not applicable: the server is down" >&2; return 0; fi
-  my_x=$(sql "select concat_ws(' ', @@version, @@port), coalesce(group_concat(' ', lower(variable_name), '=', variable_value separator ''), '')
+  _my_read "select concat_ws(' ', @@version, @@port), coalesce(group_concat(' ', lower(variable_name), '=', variable_value separator ''), '')
     from information_schema.global_variables
     where variable_name regexp '^(replicate|binlog)_(wild_)?(do|ignore|rewrite)_' and variable_value <> ''
-      or variable_name = 'replicate_events_marked_for_skip' and variable_value <> 'REPLICATE'") || return
-  my_filters=${my_x#*	} my_x=${my_x%%	*}
+      or variable_name = 'replicate_events_marked_for_skip' and variable_value <> 'REPLICATE'" || return
+  my_filters=${my_answer#*	} my_x=${my_answer%%	*}
   case $my_x in
     [0-9].* | 10.[0-4].*) echo "$node has version ${my_x% *}. This playbook needs MariaDB 10.5 or later" >&2; return 1 ;;
     *" $port") ;;
@@ -42,8 +42,12 @@ _my_supported() {
     echo "$node takes writes and replicates from the source $link_host, which is not a node of the site file. A failover would not move that connection" >&2
     return 1
   fi
-  _my_read_fields "show master status" && my_said=$my_answer || return
-  my_x=${link_filters:-$my_filters}$(printf '%s\n' "$my_said" | sed -n 's/^ *\(Binlog_[A-Za-z]*_DB\): \(..*\)/ \1=\2/p' | tr -d '\n')
+  _my_read_fields "show master status" || return
+  local _lines="$my_answer" _line
+  my_x=${link_filters:-$my_filters}
+  while _host_next_line; do
+    case $_line in *Binlog_*_DB:\ ?*) _line=Binlog_${_line#*Binlog_} my_x="$my_x ${_line%%: *}=${_line#*: }" ;; esac
+  done
   [ -n "$my_x" ] || return 0
   my_said=$(my_lacks | grep -e log_bin -e log_slave_updates -e bind_address | paste -s -d , -)
   printf '%s\n' "$node has a replication filter, so a standby lacks data:$my_x. Remove it, and copy the standby anew with \`hawiz run clone\`${my_said:+. To save a second restart, also set $my_said}" >&2
@@ -52,13 +56,9 @@ _my_supported() {
 
 # _my_lacking_rights GRANTS RIGHT...: prints the rights on *.* that the output of SHOW GRANTS lacks. A|B means one of the two.
 _my_lacking_rights() {
-  local line right has='' lacks='' rest="$1
-"
-  while [ -n "$rest" ]; do
-    line=${rest%%"
-"*}
-    rest=${rest#"$line"?}
-    case $line in 'GRANT '*' ON *.* TO '*) line=${line#GRANT } has="$has, ${line% ON \*.\* TO *}," ;; esac
+  local _lines="$1" _line right has='' lacks=''
+  while _host_next_line; do
+    case $_line in 'GRANT '*' ON *.* TO '*) _line=${_line#GRANT } has="$has, ${_line% ON \*.\* TO *}," ;; esac
   done
   shift
   case $has in *", ALL PRIVILEGES,"*) return ;; esac

@@ -22,9 +22,10 @@ _my_client() {
 
 # _my_is_awake: false if a signal has stopped the package's server. Each client would wait for its time limit.
 _my_is_awake() {
+  local file pid
   [ -z "${node_defaults-}" ] || return 0
-  for my_pid_file in /run/mysqld/mysqld.pid /run/mariadb/mariadb.pid; do
-    if { read -r my_server <"$my_pid_file"; } 2>/dev/null; then _node_is_awake "$my_server" || return; fi
+  for file in /run/mysqld/mysqld.pid /run/mariadb/mariadb.pid; do
+    if { read -r pid <"$file"; } 2>/dev/null; then _node_is_awake "$pid" || return; fi
   done
 }
 
@@ -68,22 +69,21 @@ _my_ask_shared() {
 
 # _my_as_one_line TEXT: sets my_one_line, whose result has one line of names. Fails for several statements, and if a string may span lines.
 _my_as_one_line() {
-  local rest="$1" line quotes
+  local _lines="$1" _line quotes
   [ -n "${hz_shared-}" ] || return 1
   case ${1#"set sql_mode = '';"} in *\;* | *\\* | *\"*) return 1 ;; esac
   my_one_line=
-  while [ -n "$rest" ]; do
-    line=${rest%%"
-"*}
-    rest=${rest#"$line"}
-    rest=${rest#?} quotes=$line
+  while _host_next_line; do
+    quotes=$_line
     while :; do case $quotes in *\'*\'*) quotes=${quotes#*\'*\'} ;; *\'*) return 1 ;; *) break ;; esac; done
-    my_one_line="$my_one_line $line"
+    my_one_line="$my_one_line $_line"
   done
 }
 
 # _my_is_not_stuck: fails in a survey while a write waits for disk space. It holds a lock for which most queries about the server would wait.
 _my_is_not_stuck() {
+  local node_harmless='.
+'
   _my_ask_shared "select 1 from information_schema.processlist where state = 'Waiting for someone to free space' limit 1" || return 0
   [ -n "$node_answer" ] || return 0
   echo "the disk of $node is full, and MariaDB waits for free space" >&2
@@ -93,5 +93,8 @@ _my_is_not_stuck() {
 # _my_secret_sql: the same for standard input with a password, which an error or a log may quote.
 _my_secret_sql() { { printf %s "set sql_log_off = 1, slow_query_log = 0, sql_mode = ''; "; cat; } | (my_has_secret=1; _my_client -NB); }
 
-# _my_raw TEXT: the same for names of any alphabet, and for results that are statements.
+# _my_path EXPRESSION: prints its value byte for byte.
+_my_path() { _my_read "select cast($1 as binary)" && printf '%b\n' "$my_answer"; }
+
+# _my_raw TEXT: like `sql`, for names of any alphabet, and for results that are statements.
 _my_raw() { _my_client --default-character-set=utf8mb4 --raw -NB -e "set sql_mode = ''; $1"; }

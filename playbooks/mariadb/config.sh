@@ -43,25 +43,20 @@ _my_find_default_data() {
   [ -n "$my_default_data" ] || { echo "$my_server on $node does not report its data directory. Set datadir in its configuration" >&2; return 126; }
 }
 
-# _my_options: prints the options that the server gets at its next start, from all files. It replaces the shell, so call it in `$(...)`.
-_my_options() { exec my_print_defaults ${node_defaults:+"--defaults-file=$node_defaults"} --mysqld; }
+# _my_read_options: sets my_said to the options that the server gets at its next start, from all files.
+_my_read_options() { my_said=$(exec my_print_defaults ${node_defaults:+"--defaults-file=$node_defaults"} --mysqld); }
 
 # _my_last_option NAME OPTIONS: prints the value that counts. An option without a value is ON, and OFF after `skip` or `disable`.
 _my_last_option() {
-  local rest="$1" key='' line value=''
+  local rest="$1" key='' _lines="$2" _line value=''
   while :; do case $rest in *_*) key="$key${rest%%_*}[-_]" rest=${rest#*_} ;; *) break ;; esac; done
   key=$key$rest
-  # Some shells write a here-document to the disk, which may be full.
-  rest="$2
-"
-  while [ -n "$rest" ]; do
-    line=${rest%%"
-"*}
-    rest=${rest#"$line"?} line=${line#--}
-    line=${line#loose[-_]}
+  while _host_next_line; do
+    _line=${_line#--}
+    _line=${_line#loose[-_]}
     # shellcheck disable=SC2254 # It is a pattern.
-    case $line in
-      $key=* | enable[-_]$key=*) value=${line#*=} ;;
+    case $_line in
+      $key=* | enable[-_]$key=*) value=${_line#*=} ;;
       $key | enable[-_]$key) value=ON ;;
       skip[-_]$key | skip[-_]$key=* | disable[-_]$key | disable[-_]$key=*) value=OFF ;;
     esac
@@ -71,7 +66,7 @@ _my_last_option() {
 
 # my_option NAME: prints its value in the configuration.
 my_option() {
-  my_said=$(_my_options) || return 126
+  _my_read_options || return 126
   _my_last_option "$1" "$my_said"
 }
 
@@ -80,7 +75,7 @@ _my_is_on() { case $1 in 1 | [Oo][Nn] | [Tt][Rr][Uu][Ee] | [Nn][Oo]_[Ll][Oo][Cc]
 
 # _my_wanted NAME: is it on in the configuration, if the lines that hold only for a standby are left out?
 _my_wanted() {
-  my_said=$(_my_options) || return 126
+  _my_read_options || return 126
   _my_is_on "$(_my_last_option "$1" "$(printf '%s\n' "$my_said" | sed "/^--loose_$1=OFF\$/d")")"
 }
 
@@ -129,7 +124,7 @@ _my_next_role() {
 
 # _my_keeps_role [ROLE]: can hawiz decide the role after the next start, and is it this one?
 _my_keeps_role() {
-  my_find && my_said=$(_my_options) || return 126
+  my_find && _my_read_options || return 126
   if [ "$(tail -n 1 "$my_settings" 2>/dev/null)" != 'master_retry_count = 2147483647' ]; then
     my_said=$(printf '%s\n' "$my_said" | sed '/^--master_retry_count=/d')    # an earlier hawiz adds its lines after the mark
   else

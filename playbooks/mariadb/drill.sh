@@ -2,7 +2,7 @@
 
 # _my_drill_folders: prints the folders of the data, of InnoDB and Aria, of the binary log, and those that links lead to.
 _my_drill_folders() {
-  my_find_data && my_said=$(_my_options) || return
+  my_find_data && _my_read_options || return
   printf '%s\n' "$my_data"
   for my_at in innodb_data_home_dir innodb_log_group_home_dir innodb_undo_directory aria_log_dir_path; do
     _my_last_option "$my_at" "$my_said" | grep ^/ || :

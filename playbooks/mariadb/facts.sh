@@ -7,7 +7,7 @@ _my_facts() {
   [ "$node" != "$from" ] || my_used=required
   sql "set names utf8mb4; set sql_mode = '', lock_wait_timeout = 2; $(_my_setting_facts) $(_my_login_facts "$my_used")" &&
     _my_object_facts "$my_used" "$3" "$4" || return
-  my_x=$(_my_raw "select if(@@ssl_cert like '/%', @@ssl_cert, concat(@@datadir, @@ssl_cert)) from dual where @@have_ssl = 'YES' and @@ssl_cert <> ''")
+  my_x=$(_my_path "if(@@have_ssl = 'YES' and @@ssl_cert <> '', concat(if(@@ssl_cert like '/%', '', @@datadir), @@ssl_cert), '')")
   [ -z "$my_x" ] || _node_certificate_fact "$my_x"
   _my_start_faults | awk -v "node=$node" '{ gsub(/\t/, " "); print "warning\tnext start of " node "\twould fail\t" $0 }'
   if [ "$node" = "$from" ]; then _my_role_facts; elif [ "$node" = "$to" ]; then _my_capacity_facts "$1" "$2"; fi
@@ -108,7 +108,7 @@ _my_capacity_facts() {
       and variable_value not in ('0', 'OFF');
     select 'note', 'skipped errors', concat('$node may lack rows, because slave_skip_errors is ', @@slave_skip_errors)
       from dual where @@slave_skip_errors <> 'OFF'" || return
-  my_data=$(_my_raw "select @@datadir") && my_x=$(_host_free "$my_data") || return
+  my_data=$(_my_path @@datadir) && my_x=$(_host_free "$my_data") || return
   [ "${my_x:-0}" -ge 32768 ] || printf 'required\tfree space\t%s KiB\t%s\n' "${my_x:-unknown}" "make room in $my_data on $node"
 }
 
@@ -116,8 +116,8 @@ _my_capacity_facts() {
 _my_start_faults() {
   my_find 2>/dev/null || return 0
   if my_x=$(sql "select coalesce(group_concat(distinct dl separator ';'), '') from mysql.plugin"); then _my_refused_option "$my_x"; fi
-  my_said=$(_my_options 2>/dev/null) || return 0
-  my_who=$(stat -c %U "$(_my_raw "select @@pid_file")" 2>/dev/null) || return 0
+  _my_read_options 2>/dev/null || return 0
+  my_who=$(stat -c %U "$(_my_path @@pid_file)" 2>/dev/null) || return 0
   # The unit may give the server more groups than its user has.
   if _my_has_unit && [ -n "$(_host_unit "$my_unit" SupplementaryGroups)" ]; then return 0; fi
   if [ "$(id -un)" = "$my_who" ]; then set --; else set -- runuser -u "$my_who" --; fi

@@ -75,9 +75,8 @@ _my_rank() {
 # _my_log_beginning: prints the line that mysql-family/reset.sh compares.
 _my_log_beginning() {
   if my_said=$(sql "select if(@@read_only in ('0', 'OFF'), 'primary', 'standby'), @@datadir, @@log_bin_index" 2>/dev/null); then
-    IFS=$(printf '\t') read -r my_now my_data my_index <<END
-$my_said
-END
+    my_now=${my_said%%	*} my_index=${my_said##*	} my_data=${my_said#*	}
+    my_data=${my_data%	*}
     _reset_log_beginning "$my_now" "$my_data" "$my_index"
     return
   fi

@@ -158,7 +158,7 @@ _my_can_be_pointed() {
 
 # my_follows: does this node replicate from the primary, by GTID?
 my_follows() {
-  my_now=$(my_role) || return 126
+  _my_read_role || return 126
   if [ "$my_now" != standby ]; then echo "$my_now"; return 1; fi
   _my_link || return
   case $link_late in [0-9]*) my_x=connected ;; *) my_x="not connected" ;; esac
@@ -186,7 +186,7 @@ _my_is_promoted() {
 
 # _my_is_standby: can this node take over? Prints its lag, or why not. One that does not replicate can only if the primary is lost.
 _my_is_standby() {
-  my_now=$(my_role) || return 126
+  _my_read_role || return 126
   if [ "$my_now" = primary ] && _my_is_writable_standby; then
     echo "it replicates from $link_host, but could take writes: SET GLOBAL read_only = 1"
     return 0

@@ -89,21 +89,24 @@ my_runs() {
 }
 
 # my_role: prints primary (it takes writes), standby or down. Any other answer is unknown.
-my_role() {
+my_role() { _my_read_role && echo "$my_now"; }
+
+# _my_read_role: sets my_now to that word. With the shared client, that needs no process.
+_my_read_role() {
   # Only MariaDB reads such a comment.
   set -- "select if(0 /*M! + 1 */, if(@@global.read_only in ('0', 'OFF'), 'primary', 'standby'), 'mysql'), substring_index(user(), '@', -1)"
   if { _my_shared_rows "$1" && my_now=${node_answer%?}; } || my_now=$(_my_rows "$1" 2>&1); then
     case $my_now in mysql[[:space:]]*) _my_refuse_mysql; return 126 ;; esac
     case ${my_now#???????[[:space:]]} in
-      localhost | 127.0.0.1 | ::1) case $my_now in primary* | standby*) echo "${my_now%%[[:space:]]*}"; return 0 ;; esac ;;
+      localhost | 127.0.0.1 | ::1) case $my_now in primary* | standby*) my_now=${my_now%%[[:space:]]*}; return 0 ;; esac ;;
     esac
     printf '%s\n' "the client on $node must log in through the socket and print plain results. Its output: $my_now" >&2
     return 126
   fi
   set -- "$my_now"
-  my_runs || { [ $? = 1 ] || return 126; echo down; return 0; }
+  (my_runs) || { [ $? = 1 ] || return 126; my_now=down; return 0; }
   printf '%s\n' "MariaDB runs on $node, but did not answer" "$1" >&2
-  _my_how_to_leave >&2
+  (_my_how_to_leave) >&2
   return 126
 }
 
@@ -116,14 +119,14 @@ _my_how_to_leave() {
 
 # my_is ROLE: prints the role, and tells whether it is this one.
 my_is() {
-  my_now=$(my_role) || return 126
+  _my_read_role || return 126
   echo "$my_now"
   [ "$my_now" = "$1" ]
 }
 
 # _my_is_down: like `my_is down`, but silent. It ends the script if that is unknown.
 _my_is_down() {
-  my_now=$(my_role) || exit 126
+  _my_read_role || exit 126
   [ "$my_now" = down ]
 }
 

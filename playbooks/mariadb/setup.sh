@@ -26,7 +26,7 @@ _my_needs_restart() { case $1 in *log_bin* | *log_slave_updates* | *bind_address
 # _my_can_restart: would the server come back as it is, with all that it has received?
 _my_can_restart() {
   my_find_data && _my_has_no_socket_unit >&2 || return
-  my_x=$(_my_raw "select @@datadir") || return
+  my_x=$(_my_path @@datadir) || return
   [ "$my_x" -ef "$my_data" ] ||
     { echo "MariaDB on $node uses $my_x, but its configuration has $my_data. Name its file in the site file: vars = { defaults = \"PATH\" }" >&2; return 1; }
   my_said=

@@ -11,13 +11,9 @@ _node_resolve() {
 
 # _node_words LINES: prints the words of the lines `NODE WORD,...`, without the `-` that stands for none.
 _node_words() {
-  local words rest="$1
-"
-  while [ -n "$rest" ]; do
-    words=${rest%%"
-"*}
-    rest=${rest#"$words"?}
-    case $words in *' '*) words="${words#* }," ;; *) continue ;; esac
+  local _lines="$1" _line words
+  while _host_next_line; do
+    case $_line in *' '*) words="${_line#* }," ;; *) continue ;; esac
     while [ -n "$words" ]; do
       case $words in -,* | ,*) ;; *) echo "${words%%,*}" ;; esac
       words=${words#*,}
@@ -25,15 +21,11 @@ _node_words() {
   done
 }
 
-# _node_named_addresses: prints the addresses that the site file names.
-# shellcheck disable=SC2046,SC2086
-_node_named_addresses() { _node_resolve $vip $(_node_words "$all_address"); }
-
 # _node_sources: prints the addresses from which this node reaches those, with commas. It may use another network than its `address` is in.
 _node_sources() {
   local address
   {
-    for address in $(_node_named_addresses); do ip -o route get "$address" || :; done
+    for address in $(_node_site_addresses ""); do ip -o route get "$address" || :; done
     # While this node has the virtual IP, only its routes tell how it would reach that.
     [ -z "$vip" ] || ip -o route show match "$vip" || :
   } 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p' | sort -u | paste -s -d , - | grep . || echo -
@@ -41,7 +33,10 @@ _node_sources() {
 
 # _node_site_addresses SOURCES: prints all addresses of the site. SOURCES has a line `NODE ADDRESS,...` for each node that has answered.
 # shellcheck disable=SC2046,SC2086
-_node_site_addresses() { _node_resolve $vip $(_node_words "$all_address") $(_node_words "$1"); }
+_node_site_addresses() {
+  _node_resolve $vip $(_node_words "$all_address
+$1")
+}
 
 # _node_knows_all SOURCES: whether each node has answered. Otherwise no address is known to be unused.
 _node_knows_all() { [ "$(printf '%s\n' "$1" | grep -c '[.:]')" = "$(printf '%s\n' "$all_address" | wc -l)" ]; }

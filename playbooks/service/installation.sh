@@ -23,17 +23,16 @@ _sv_lasting_processes() {
 
 # Copies the lines whose first field is a path that no failover moves. The fields are separated by tabs.
 _sv_outside() {
-  local first folder moved=''
+  local first _lines _line moved=''
   IFS= read -r first || [ -n "$first" ] || return 0
-  while IFS= read -r folder; do
-    [ -n "$folder" ] || continue
-    moved="$moved${folder%/}
-$({ cd -P "$folder" && pwd; } 2>/dev/null || readlink -f "$folder" || :)
+  _lines="$(_sv_folders)
+$mount"
+  while _host_next_line; do
+    [ -n "$_line" ] || continue
+    moved="$moved${_line%/}
+$({ cd -P "$_line" && pwd; } 2>/dev/null || readlink -f "$_line" || :)
 "
-  done <<END
-$(_sv_folders)
-$mount
-END
+  done
   sv_moved=$moved sv_first=$first awk -F '\t' '
     function copy(  i) { for (i = 1; i <= n; i++) if (moved[i] != "" && index($1 "/", moved[i] "/") == 1) return; print }
     BEGIN { n = split(ENVIRON["sv_moved"], moved, "\n"); $0 = ENVIRON["sv_first"]; copy() }

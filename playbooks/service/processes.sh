@@ -7,20 +7,14 @@ _sv_read_units() { _host_keep_units ControlGroup,User,WorkingDirectory,ExecStart
 
 # _sv_processes UNIT...: prints the ids of their processes. Fails if systemd does not tell.
 _sv_processes() {
-  local groups line root
+  local _lines _line root
   [ $# != 0 ] || return 0
-  groups=$(_host_units ControlGroup "$@" 2>/dev/null) || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
-  # Some shells write a here-document to the disk, which may be full.
-  groups="$groups
-"
-  while [ -n "$groups" ]; do
-    line=${groups%%"
-"*}
-    groups=${groups#"$line"?}
-    case $line in /?*) ;; *) continue ;; esac
+  _lines=$(_host_units ControlGroup "$@" 2>/dev/null) || { echo "\`systemctl show\` does not name the cgroups of $*" >&2; return 126; }
+  while _host_next_line; do
+    case $_line in /?*) ;; *) continue ;; esac
     root=/sys/fs/cgroup
-    [ -d "$root$line" ] || root=$root/systemd
-    _sv_processes_below "$root$line"
+    [ -d "$root$_line" ] || root=$root/systemd
+    _sv_processes_below "$root$_line"
   done
 }
 
@@ -119,6 +113,7 @@ _sv_web_applications() {
 # _sv_recent_files SKIPPED PID...: prints the files that the users of these processes have written within a day, or since the oldest one
 # started. Such files may be open only for a moment. SKIPPED has folders that need no search.
 _sv_recent_files() {
+  local _lines _line
   sv_skipped=$1
   shift
   [ $# != 0 ] || return 0
@@ -126,19 +121,13 @@ _sv_recent_files() {
     { sub(/.*[)] /, ""); age = int((now - $20 / 100) / 60); if (age > most) most = age } END { print (most > 1440 ? most : 1440) }')
   sv_owners=$(for sv_pid; do stat -c %u "/proc/$sv_pid" 2>/dev/null || :; done | sort -u | grep -vx '0\|65534') || return 0
   set -- /var/lib /var/spool /var/www /srv /opt /data
-  while IFS= read -r sv_path; do
-    [ -z "$sv_path" ] || _disk_is_shared "$sv_path" || set -- "$@" "$sv_path"
-  done <<END
-$(findmnt -n -l -o TARGET 2>/dev/null | grep -E '^/(var/(lib|spool|www)|srv|opt|data|mnt)/' | grep -vE '/(docker|containers|kubelet|lxcfs)(/|$)')
-END
+  _lines=$(findmnt -n -l -o TARGET 2>/dev/null | grep -E '^/(var/(lib|spool|www)|srv|opt|data|mnt)/' | grep -vE '/(docker|containers|kubelet|lxcfs)(/|$)' || :)
+  while _host_next_line; do _disk_is_shared "$_line" || set -- "$@" "$_line"; done
   # A crontab is compared as a job, and the mail of cron to a user belongs to its node.
   set -- "$@" -xdev -maxdepth 5 '(' -path /var/spool/cron -o -name '.*' -o -name log -o -name logs -o -name '*cache*' -o -name 't*mp' -o -name sessions -o -name run \
     -o -name 'hawiz*' -o -name docker -o -name containers -o -name node_modules -o -name '*venv'
-  while IFS= read -r sv_path; do
-    [ -z "$sv_path" ] || set -- "$@" -o -path "${sv_path%/}"
-  done <<END
-$sv_skipped
-END
+  _lines=$sv_skipped
+  while _host_next_line; do [ -z "$_line" ] || set -- "$@" -o -path "${_line%/}"; done
   for sv_uid in $sv_owners; do
     timeout 10 find "$@" ')' -prune -o -type f -uid "$sv_uid" -mmin "-$sv_minutes" -size +0 ! -name '*.log' ! -name '*.log.*' ! -name '*.pid' \
       ! -name '*.lock' ! -path "/var/spool/mail/$(id -nu "$sv_uid" 2>/dev/null)" -print 2>/dev/null || :

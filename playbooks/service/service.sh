@@ -41,17 +41,17 @@ _sv_pids_of_rows() { tr , '\n' | sed -n 's/^pid=//p' | sort -nu; }
 
 # _sv_read_rows ROWS: sets sv_waiting to the number of connections that wait at these listeners, and sv_oldest to their lowest process id.
 _sv_read_rows() {
-  local queue rest pid
+  local _lines="$1" _line queue pid
   sv_waiting=0 sv_oldest=
-  while read -r _ queue rest; do
-    case $queue in '' | *[!0-9]*) ;; *) sv_waiting=$((sv_waiting + queue)) ;; esac
-    while [ "$rest" != "${rest#*,pid=}" ]; do
-      rest=${rest#*,pid=} pid=${rest%%[!0-9]*}
+  while _host_next_line; do
+    # The state before that number has no digit.
+    queue=${_line#"${_line%%[0-9]*}"} queue=${queue%%[!0-9]*}
+    sv_waiting=$((sv_waiting + ${queue:-0}))
+    while [ "$_line" != "${_line#*,pid=}" ]; do
+      _line=${_line#*,pid=} pid=${_line%%[!0-9]*}
       [ "${sv_oldest:-$pid}" -lt "$pid" ] || sv_oldest=$pid
     done
-  done <<END
-$1
-END
+  done
 }
 
 # Prints the services that the site's sockets start, and that are not among its units.

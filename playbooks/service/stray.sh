@@ -9,14 +9,13 @@ _sv_sample() { { stat -c %s "$1" && head -c 65536 "$1"; } 2>/dev/null | cksum | 
 
 # _sv_not_excluded: copies the paths that `copy_exclude` does not name.
 _sv_not_excluded() {
-  local path pattern
+  local path _lines _line
   while IFS= read -r path; do
-    while IFS= read -r pattern; do
+    _lines=$copy_exclude
+    while _host_next_line; do
       # shellcheck disable=SC2295 # It is a pattern.
-      case $pattern in '') ;; /*) case $path/ in ${pattern%/}/*) continue 2 ;; esac ;; *) case $path/ in */${pattern%/}/*) continue 2 ;; esac ;; esac
-    done <<END
-$copy_exclude
-END
+      case $_line in '') ;; /*) case $path/ in ${_line%/}/*) continue 2 ;; esac ;; *) case $path/ in */${_line%/}/*) continue 2 ;; esac ;; esac
+    done
     printf '%s\n' "$path"
   done
 }

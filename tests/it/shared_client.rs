@@ -22,6 +22,13 @@ fn the_checks_of_a_server_start_one_client_and_get_their_own_answers() {
 }
 
 #[test]
+fn the_test_for_an_obstacle_is_repeated_only_while_it_finds_one() {
+    let script =
+        "node_harmless='clear\n'; ask db full; ask db full; ask db clear; ask db full; unset node_harmless; ask db one";
+    assert_eq!(in_session(script), "full full clear one 1");
+}
+
+#[test]
 fn after_an_error_each_query_needs_its_own_client() {
     assert_eq!(in_session("ask db one; ask db wrong; ask db two"), "one own own 1");
 }

@@ -1,5 +1,14 @@
 # shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # One reader for each kind of fact about a node. None of them answers "no" for what it has not seen.
+_host_next_line() {
+  # moves the first line of the caller's variable _lines into _line; false if none is left. A loop over a here-document
+  # would fail on a full disk, because some shells write it to a file, and a pipe would need processes
+  [ -n "$_lines" ] || return 1
+  _line=${_lines%%"
+"*}
+  _lines=${_lines#"$_line"}
+  _lines=${_lines#?}
+}
 _host_unit() {
   # UNIT PROPERTY: prints its value. 126: systemd does not tell it
   local _said
@@ -34,18 +43,12 @@ _host_keep_units() {
 }
 _host_units() {
   # PROPERTY UNIT...: prints its values, one on each line. 126: systemd tells none
-  local _property="$1" _said='' _line _code=126
+  local _property="$1" _lines='' _line _code=126
   shift
   [ $# != 0 ] || return 0
-  case ${_host_kept-} in *",$_property,"*) [ "${_host_kept#* }" != "$*" ] || _said=$_host_said ;; esac
-  [ -n "$_said" ] || _said=$(systemctl show -p "$_property" "$@") || return 126
-  # Some shells write a here-document to the disk, which may be full.
-  _said="$_said
-"
-  while [ -n "$_said" ]; do
-    _line=${_said%%"
-"*}
-    _said=${_said#"$_line"?}
+  case ${_host_kept-} in *",$_property,"*) [ "${_host_kept#* }" != "$*" ] || _lines=$_host_said ;; esac
+  [ -n "$_lines" ] || _lines=$(systemctl show -p "$_property" "$@") || return 126
+  while _host_next_line; do
     case $_line in "$_property="*) printf '%s\n' "${_line#*=}"; _code=0 ;; esac
   done
   # A list without items is left out.

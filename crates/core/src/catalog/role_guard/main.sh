@@ -41,13 +41,14 @@ fits() {
     case " $known " in *" $peer "*) count=$((count - 1)) ;; *) count=-1; break ;; esac
   done
   [ "$count" = 0 ] || die "it was set up for the nodes $(echo "$known" | tr ' ' '\n' | sort | paste -s -d ' ' -)"
-  while read -r name_of_peer now _; do
-    for peer in $peers; do
-      [ "${peer%%=*}" != "$name_of_peer" ] || [ "${now:-${peer#*=}}" = "${peer#*=}" ] || die "it was set up for another address of $name_of_peer"
-    done
-  done <<END
-$3
-END
+  for peer in $peers; do
+    now="
+$3" name_of_peer=${peer%%=*}
+    case $now in *"
+$name_of_peer "*) now=${now#*"
+$name_of_peer "} now=${now%%[[:space:]]*} ;; *) continue ;; esac
+    [ "${now:-${peer#*=}}" = "${peer#*=}" ] || die "it was set up for another address of $name_of_peer"
+  done
   [ "${4-$units}" = "$units" ] || die "it was set up for the units $(echo "$units" | paste -s -d ' ' -)"
 }
 
