@@ -1,4 +1,4 @@
-"""What an operator waits for, beside another build: `status`, `check failover`, a failover's question, and a whole incident. As root.
+"""What an operator waits for, beside another build: the setup, `status`, `check failover`, a failover's question, and a whole incident. As root.
 
 usage: python3 -m tests.system.wizard.speed PLAYBOOK OTHER-HAWIZ ROUNDS [INCIDENTS]
 
@@ -41,14 +41,18 @@ def spent_on_nodes(hosts: Site) -> tuple[float, int]:
 
 
 def cost_of(hosts: Site, command: str) -> Figures:
+    return cost_of_work(hosts, f"`{command}`", lambda: hosts.hawiz(*command.split()))
+
+
+def cost_of_work(hosts: Site, title: str, work: Callable[[], object]) -> Figures:
     nodes, own = spent_on_nodes(hosts), resource.getrusage(resource.RUSAGE_CHILDREN)
-    hosts.hawiz(*command.split())
+    work()
     own_now = resource.getrusage(resource.RUSAGE_CHILDREN)
     # The shells and the server's backends end after hawiz.
     time.sleep(0.3)
     nodes_now = spent_on_nodes(hosts)
     seconds = sum(own_now[:2]) - sum(own[:2]) + nodes_now[0] - nodes[0]
-    return {f"`{command}`, CPU s": seconds, f"`{command}`, processes on the nodes": nodes_now[1] - nodes[1]}
+    return {f"{title}, CPU s": seconds, f"{title}, processes on the nodes": nodes_now[1] - nodes[1]}
 
 
 def time_to_question(hosts: Site) -> Figures:
@@ -110,9 +114,10 @@ def measure(playbook: str, program: str, rounds: int, incidents: int) -> list[Fi
             hosts.program = [program]
             # The lab copies every two seconds. With the default, a copy falls into few rounds.
             hosts.site.write_text(re.sub(r"(?m)^copy_every = .*\n", "", hosts.site.read_text()))
-            wizard(hosts)
+            costs = [cost_of_work(hosts, "the wizard's first setup and drill", lambda: wizard(hosts))]
             hosts.is_healthy()
-            costs = [in_turn(cost_of, hosts, command) for _ in range(rounds) for command in COMMANDS]
+            costs += [in_turn(cost_of, hosts, command) for _ in range(rounds) for command in COMMANDS]
+            costs += [in_turn(cost_of, hosts, "setup all --yes")]
             costs += [in_turn(time_to_question, hosts) for _ in range(rounds)]
             costs += [in_turn(incident, hosts) for _ in range(incidents)]
             BOTH.wait()
