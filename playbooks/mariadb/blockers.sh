@@ -34,23 +34,56 @@ _my_blocker() {
     }'
 }
 
-# _my_end_blockers: ends and names the sessions that may hold a lock for which the replication waits.
-_my_end_blockers() {
-  local kind id user
-  kind=$(sql "select if(state like 'Waiting for table%', 'table', 'global') from information_schema.processlist
-    where user = 'system user' and state rlike '^Waiting for (table.*|backup|global read|commit) lock' limit 1") || return
+# _my_has_global_lock: whether a backup holds it. That holds up the promotion too. hawiz's own lock on a former primary does not.
+_my_has_global_lock() {
+  case $(sql "set session transaction read write; set lock_wait_timeout = 1, sql_log_bin = 0, sql_safe_updates = 0;
+    delete from mysql.func where false" 2>&1) in *"ERROR 1205"*) ;; *) return 1 ;; esac
+  _my_read "select is_used_lock('hawiz_no_writes') is null" || exit 126
+  [ "$my_answer" = 1 ]
+}
+
+# _my_is_blocked: whether this is a standby, and a lock holds up its replication or its promotion.
+_my_is_blocked() {
+  my_is standby >/dev/null || return 1
+  _my_read "select 1 from information_schema.processlist where user = 'system user' and (state rlike '^Waiting for .* lock'
+    or id in (select trx_mysql_thread_id from information_schema.innodb_trx where trx_state = 'LOCK WAIT')) limit 1" || return 1
+  [ -n "$my_answer" ] || _my_has_global_lock
+}
+
+# _my_has_lasting_blockers: whether there are sessions that may hold such a lock, and names them.
+_my_has_lasting_blockers() {
+  local sessions
+  _my_is_blocked && sleep 1 && sessions=$(_my_blockers) && [ -n "$sessions" ] || return 1
+  printf '%s\n' "$sessions" | _node_name_sessions
+}
+
+# _my_blockers: prints `ID USER` of those sessions.
+_my_blockers() {
   {
-    [ -z "$kind" ] || _my_lock_holders "$kind"
+    if _my_has_global_lock; then _my_lock_holders global; fi
+    if [ -n "$(sql "select 1 from information_schema.processlist where user = 'system user' and state like 'Waiting for table% lock'")" ]; then
+      _my_lock_holders table
+    fi
     _my_sessions "id in (select b.trx_mysql_thread_id from information_schema.innodb_lock_waits
       join information_schema.innodb_trx b on b.trx_id = blocking_trx_id join information_schema.innodb_trx w on w.trx_id = requesting_trx_id
       join information_schema.processlist r on r.id = w.trx_mysql_thread_id and r.user = 'system user')"
-  } | while read -r id user; do
-    if sql "kill $id" 2>/dev/null; then echo "note: ended session $id of $user, which may have held up the replication" >&2; fi
+  } | sort -nu
+}
+
+# _my_catch_up GTIDS: ends those sessions until the standby has applied these transactions.
+_my_catch_up() {
+  while _my_end_blockers && [ "$(sql "select master_gtid_wait('$1', 1)")" != 0 ]; do
+    _my_link && [ "$link_io $link_sql" = "Yes Yes" ] || { echo "the replication on $node has stopped" >&2; return 1; }
   done
 }
 
-# _my_semi_remedy: prints how commits stop waiting for a semi-synchronous standby.
-_my_semi_remedy() { echo "Bring a standby back. To accept commits that no standby has, on $node: SET GLOBAL rpl_semi_sync_master_enabled = 0"; }
+# _my_end_blockers: ends and names those sessions.
+_my_end_blockers() {
+  local id user
+  _my_blockers | while read -r id user; do
+    if sql "kill $id" 2>/dev/null; then echo "note: ended session $id of $user, which may have held up the replication" >&2; fi
+  done
+}
 
 # _my_cause_of_wait STATE: prints what a client in this state waits for. Fails if it does not wait for another session.
 _my_cause_of_wait() {

@@ -105,12 +105,11 @@ _my_is_prompt() {
   return 1
 }
 
-# _my_is_unlocked [SECONDS [SQL]]: fails while the global read lock holds up writes, a promotion or this SQL. The statement needs that lock, and
+# _my_is_unlocked SECONDS SQL: fails while the global read lock holds up writes, a promotion or this SQL. The statement needs that lock, and
 # changes nothing.
-# shellcheck disable=SC2120
 _my_is_unlocked() {
-  my_said=$(sql "set session transaction read write; set lock_wait_timeout = ${1-5}, sql_log_bin = 0, sql_safe_updates = 0;
-    delete from mysql.func where false; ${2-}" 2>&1) && return
+  my_said=$(sql "set session transaction read write; set lock_wait_timeout = $1, sql_log_bin = 0, sql_safe_updates = 0;
+    delete from mysql.func where false; $2" 2>&1) && return
   case $my_said in
     *"ERROR 1205"*) sql "select 'read_only is being set on $node; its global read lock waits for a write that has not ended'
       from information_schema.processlist where info = 'set global read_only = 1' limit 1" | grep . >&2 || _my_blocker global >&2 ;;
@@ -297,8 +296,6 @@ _my_can_be_primary() {
   _my_has_storage
   _my_can_change_role
   if _my_is_down; then echo "it is down, and will be started"; exit 0; fi
-  # A backup's lock holds up the relay log and the promotion, also when the primary is lost.
-  [ "$my_now" != standby ] || _my_is_unlocked
   lacks=$(my_lacks)
   if _my_needs_restart "$lacks"; then echo "it lacks settings: hawiz setup --on $node" >&2; exit 1; fi
   my_applied || [ $? = 1 ]
@@ -306,7 +303,6 @@ _my_can_be_primary() {
 }
 
 # _my_lag_is_acceptable: whether this standby replicates from the source, and lags no more than `max_lag` seconds. A source may be down.
-# shellcheck disable=SC2119
 _my_lag_is_acceptable() {
   _my_ids_differ "$all_my_server_id"
   if [ "$my_from_role" = down ]; then
@@ -317,8 +313,9 @@ _my_lag_is_acceptable() {
   my_lead=$from_address
   if ! my_follows; then echo "it does not replicate from ${vip:-$from}. If it can reach that server, reconnect it: hawiz run rejoin --on $to" >&2; exit 1; fi
   _my_is_prompt
-  _my_is_unlocked
   [ "$link_late" != NULL ] && [ "$link_late" -le "$max_lag" ] && exit
+  # The next stage ends the sessions that hold it up.
+  if _my_has_lasting_blockers; then exit 0; fi
   echo "it lags $link_late seconds behind: $link_state" >&2
   exit 1
 }

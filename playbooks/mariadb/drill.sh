@@ -40,5 +40,5 @@ _my_drill_start() {
   my_start || { journalctl -q -o cat -u "$my_unit" 2>/dev/null | grep -iE '\[ERROR\]|failed' | head -n 3 >&2; return 1; }
   _my_link || return
   sql "set sql_mode = ''; stop all slaves; reset slave $(_my_text "$link_name") all; set global rpl_semi_sync_master_wait_no_slave = 0"
-  [ "$link_semi" = 0 ] || echo "note: semi-synchronous replication is not exercised" >&2
+  [ "$link_semi" = 0 ] || echo "semi-synchronous replication is not exercised" >&2
 }

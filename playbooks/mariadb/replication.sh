@@ -432,7 +432,7 @@ my_await_applied() {
 # The setting is kept for its promotion. Needs _my_link.
 _my_apply_freely() {
   [ "$link_semi" != 0 ] || return 0
-  _my_want rpl_semi_sync_master_enabled && sql "set global rpl_semi_sync_master_enabled = 0"
+  _sync_suspend
 }
 
 # _my_followers: prints the hosts that replicate from this node.

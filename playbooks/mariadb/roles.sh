@@ -203,28 +203,15 @@ _my_semi() {
 }
 
 # _my_has_semi SEMI: does this primary wait as _my_semi has printed on the former one? For `OFF` and `unknown` its own configuration counts.
-# Without a standby that confirms, each commit would wait; then it only notes that.
+# Without a standby that confirms, each commit would wait; then only the configuration has it, for `restore-sync`.
 _my_has_semi() {
   my_now=$(_my_semi) || return
   case $1 in
     *,*) [ "$my_now" != "$1" ] || return 0 ;;
     *) [ "$my_now" = OFF ] && _my_wanted rpl_semi_sync_master_enabled || return 0 ;;
   esac
-  for my_one in 0 0.2 0.5 1; do
-    sleep "$my_one"
-    my_now=$(sql "select $(_my_status rpl_semi_sync_master_clients)") || return
-    [ "$my_now" = 0 ] || return 1
-  done
-  echo "note: semi-synchronous replication is off on $node, because no standby confirms. When one does: SET GLOBAL rpl_semi_sync_master_enabled = 1" >&2
-}
-
-# _my_lacking_semi: prints a remedy if this primary is configured to wait for a standby and could do so, but does not. An unplanned failover leaves it so.
-_my_lacking_semi() {
-  my_now=$(sql "select not @@rpl_semi_sync_master_enabled and $(_my_status rpl_semi_sync_master_clients) > 0") || return
-  if [ "$my_now" = 1 ] && _my_wanted rpl_semi_sync_master_enabled; then
-    echo "semi-synchronous replication is off on $node, although it is configured and a standby confirms." \
-      "There: SET GLOBAL rpl_semi_sync_master_enabled = 1"
-  fi
+  ! _my_gets_confirmations 0.2 0.5 1 && _my_wanted rpl_semi_sync_master_enabled || return 1
+  echo "note: commits on $node are asynchronous until a standby has rejoined" >&2
 }
 
 # _my_take_semi SEMI: turns it on, also for the next start.
@@ -237,5 +224,6 @@ _my_take_semi() {
         my_keep "rpl_semi_sync_master_${my_one% *}" "${my_one#* }" && sql "set global rpl_semi_sync_master_${my_one% *} = ${my_one#* }" || return
       done ;;
   esac
-  _my_want rpl_semi_sync_master_enabled && sql "set global rpl_semi_sync_master_enabled = 1"
+  _my_want rpl_semi_sync_master_enabled || return
+  ! _my_gets_confirmations || _sync_restore
 }

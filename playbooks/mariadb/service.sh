@@ -24,9 +24,8 @@ _my_takes_writes() {
     when @@global.tx_read_only then 'transactions are read-only (tx_read_only)'
     when (select count(*) from information_schema.processlist where user not in ('system user', 'event_scheduler')) > @@max_connections
     then 'it admits no further client (max_connections)'
-    when @@rpl_semi_sync_master_enabled and @@rpl_semi_sync_master_wait_no_slave and @@rpl_semi_sync_master_timeout > 30000
-      and $(_my_status rpl_semi_sync_master_status) = 'ON' and $(_my_status rpl_semi_sync_master_clients) = 0
-    then 'commits wait for a semi-synchronous standby, and none is connected. $(_my_semi_remedy)'
+    when $(_my_commits_would_wait)
+    then 'commits wait for a semi-synchronous standby. $(_my_semi_remedy)'
     else coalesce((select concat('a client has been in this state for ', time, ' s: ', state) from information_schema.processlist where time >= 5
       and state rlike '^Waiting for (backup lock|global read lock|commit lock|semi-sync ACK|disk space|someone to free)' limit 1),
       (select 'locked' from information_schema.processlist where time >= 10 and state like 'Waiting for table % lock'
@@ -71,8 +70,7 @@ _my_role_is_healthy() {
         echo "replicates from $link_host, but lacks read_only: hawiz setup --on $node"
         exit 1
       fi
-      semi=$(_my_lacking_semi)
-      echo "primary, followed by ${names:-no standby}${semi:+; $semi}" ;;
+      echo "primary, followed by ${names:-no standby}" ;;
     standby) my_follows || { [ "$link_io $link_sql" = "Yes Yes" ] && _my_is_not_astray >&2; } ;;
     down) echo down; exit 1 ;;
     *) exit 126 ;;

@@ -29,7 +29,7 @@ _aside_is_mounted() {
 _aside_announce() {
   _aside_is_mounted || return
   if [ -z "$(_aside_list)" ]; then
-    echo "note: $aside_data on $node is empty, and will be initialized" >&2
+    echo "$aside_data on $node is empty, and will be initialized" >&2
   elif _aside_has_room "$1"; then
     echo "note: if the server on $node does not start, its files will be moved to $(_aside_name)-TIME" >&2
   else

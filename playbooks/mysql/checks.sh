@@ -81,10 +81,6 @@ CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0; START REPLICA"
   elif [ "$ms_applier" = No ] && ! _ms_has_applied; then
     _ms_refuse "$(_ms_sql "select concat('$node cannot apply its relay log. Remove the cause, then run START REPLICA SQL_THREAD there. Its last error: ', last_error_message)
       from performance_schema.replication_applier_status_by_worker where last_error_number <> 0 limit 1")"
-  else
-    # A backup's lock holds up the relay log and the promotion, also when the primary is lost.
-    ms_said=$(_ms_sql "select coalesce(($(_ms_read_lock_holder)), ($(_ms_table_lock_holder)), '')") || return 126
-    _ms_refuse "$ms_said"
   fi
 }
 
@@ -114,10 +110,28 @@ _ms_table_lock_holder() {
     and (object_schema, object_name) in (select object_schema, object_name from performance_schema.metadata_locks where lock_status = 'PENDING')"
 }
 
-# _ms_semi_sync_remedy: prints the expression for how commits stop waiting for a semi-synchronous standby.
-_ms_semi_sync_remedy() {
-  echo "(select concat('Bring a standby back. To accept commits that no standby has, on $node: SET GLOBAL ', variable_name, ' = OFF')
-    from performance_schema.global_variables where variable_name rlike '^rpl_semi_sync_(source|master)_enabled' limit 1)"
+# _ms_blockers: prints `ID USER` of each connection with the global read lock, or with a lock for which the replication waits.
+_ms_blockers() {
+  _ms_sql "use performance_schema; select distinct processlist_id, processlist_user
+    from metadata_locks join threads on thread_id = owner_thread_id
+    where @@read_only and lock_status = 'GRANTED' and processlist_id <> connection_id() and name = 'thread/sql/one_connection'
+      and (object_type = 'GLOBAL' and lock_type = 'SHARED' or object_type = 'TABLE' and (object_schema, object_name) in (
+        select object_schema, object_name from metadata_locks join threads on thread_id = owner_thread_id
+        where lock_status = 'PENDING' and name rlike '^thread/sql/(replica|slave)_'))" || return 126
+}
+
+# _ms_has_blockers [PAUSE]: whether there are any, also after this pause. Names them.
+_ms_has_blockers() {
+  _rp_is standby >/dev/null && ms_said=$(_ms_blockers) && [ -n "$ms_said" ] || return 1
+  [ $# = 0 ] || { sleep "$1"; _ms_has_blockers; return; }
+  printf '%s\n' "$ms_said" | _node_name_sessions
+}
+
+# _ms_end_blockers: ends and names those connections.
+_ms_end_blockers() {
+  _ms_blockers | while read -r ms_id ms_user; do
+    if _ms_sql "kill $ms_id" 2>/dev/null </dev/null; then echo "note: ended session $ms_id of $ms_user, which held up the replication" >&2; fi
+  done
 }
 
 # _ms_has_no_long_write: super_read_only waits for each statement that writes, and for LOCK TABLES. The global read lock holds up a promotion.
@@ -136,8 +150,7 @@ _ms_has_no_long_write() {
 }
 
 # _ms_takes_writes: fails if a commit would not be acknowledged. A long statement also passes through the states of a wait, so
-# a client counts as blocked only if nothing is committed for a second. Semi-synchronous commits block if five rows agree: the
-# plugin is enabled, is on, waits without a standby, has a long timeout, and has no standby.
+# a client counts as blocked only if nothing is committed for a second.
 _ms_takes_writes() {
   ms_waiting="from information_schema.processlist where time >= 5
     and (state rlike '^Waiting for (commit lock|global read lock|handler commit|semi-sync ACK|disk space)'
@@ -146,10 +159,7 @@ _ms_takes_writes() {
     select coalesce(if(@@read_only, 'it is read-only', null),
       if(@@global.transaction_read_only, 'transactions are read-only (transaction_read_only)', null),
       ($(_ms_read_lock_holder)),
-      (select concat('commits wait for a semi-synchronous standby, and none is connected. ', $(_ms_semi_sync_remedy)) from
-        (select * from global_variables union all select * from global_status) v where variable_name rlike '^rpl_semi_sync_(source|master)_'
-        having sum(variable_name rlike '_(enabled|status|wait_no_(replica|slave))\$' and variable_value = 'ON'
-          or variable_name like '%timeout' and variable_value + 0 > 30000 or variable_name like '%clients' and variable_value = '0') = 5),
+      ($(_ms_waiting_commits)),
       (select concat('nothing is committed, and a client has waited for ', time, ' s: ', case
           when state like '%handler commit' then concat(state, '. After a full disk, MySQL tries again within a minute')
           when state like '%semi-sync%' then concat('commits wait for a semi-synchronous standby. ', $(_ms_semi_sync_remedy))

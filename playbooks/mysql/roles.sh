@@ -75,6 +75,7 @@ _rp_promote() {
 _ms_apply_relay_log() {
   _ms_sql "start replica sql_thread" || return
   until _ms_has_applied 1; do
+    _ms_end_blockers
     _ms_link || return
     [ "$ms_applier" = Yes ] || { printf '%s\n' "$node cannot apply its relay log: $ms_error" >&2; return 1; }
   done

@@ -96,3 +96,6 @@ _node_has_program() {
   for program_pid in $program_pids; do [ ! "/proc/$program_pid/net/dev" -ef /proc/self/net/dev ] || return 0; done
   return 1
 }
+
+# _node_name_sessions: reads lines `ID USER`, and prints them as one.
+_node_name_sessions() { awk '{ list = list (NR > 1 ? ", " : "") $1 " of " $2 } END { print (NR > 1 ? "sessions " : "session ") list }'; }

@@ -218,10 +218,10 @@ _pg_keep_logs() {
   [ $# -gt 0 ] || return 0
   pg_old=$(_pg_aside "old-log-$(date +%Y%m%d-%H%M%S)")
   if [ "$(_host_free "$pg_old")" -lt $((2 * $(du -skc "$@" | awk 'END { print $1 }'))) ]; then
-    echo "note: $node has too little disk space to keep the server's former log" >&2; return 0
+    echo "$node has too little disk space to keep the server's former log" >&2; return 0
   fi
   (umask 077 && mkdir -p "$pg_old") && cp -a "$@" "$pg_old" && sync -f "$pg_old" || return
-  echo "note: the server's former log is kept in $pg_old" >&2
+  echo "the server's former log is kept in $pg_old" >&2
 }
 
 # _pg_remove_wal_after TIMELINE: removes the WAL of later timelines, which pg_rewind

@@ -53,7 +53,7 @@ _pg_replay_is_complete() {
       and coalesce(wait_event, '') !~ '^Recovery(WalStream|RetrieveRetryInterval|ApplyDelay)'")      # the last record may be incomplete
   if [ -z "$busy" ]; then echo "nothing to replay"; exit 0; fi
   obstacle=$(_pg_replay_obstacle)
-  echo "$busy to replay${obstacle:+; $obstacle}"
+  echo "$busy to replay${obstacle:+, held up by $obstacle}"
   exit 1
 }
 
@@ -77,7 +77,9 @@ _pg_lag_is_acceptable() {
   if [ -z "$lag" ]; then echo "it does not stream. If it can reach the primary, reconnect it: hawiz run rejoin --on $to" >&2; exit 1; fi
   sender=$(_pg_node_at "${row#*|}")
   if [ "${sender:-$from}" != "$from" ]; then echo "it streams from $sender, not from $from: hawiz run rejoin --on $to" >&2; exit 1; fi
-  if [ "$lag" -le 0 ]; then lag=0; else _pg_replays_freely; fi
+  # The next stage ends such queries.
+  if [ "$lag" -gt 0 ] && [ -n "$(_pg_replay_obstacle)" ]; then lag=$(sql "select pg_wal_lsn_diff('$written', pg_last_wal_receive_lsn())::bigint"); fi
+  [ "$lag" -gt 0 ] || lag=0
   echo "$lag bytes behind"
   [ "$lag" -le $((max_lag * 1048576)) ]
 }
@@ -100,7 +102,7 @@ _pg_will_have_sync_standbys() {
     own=$(there "$from_address" "SHOW synchronous_standby_names") || own=
     vacant=$(_pg_vacant_name "$waits" "$own" "$from" "$to" "$all_pg_standby_names")
     if [ -n "$vacant" ] && _pg_sync_is_met "$waits" "$(printf '%s\n' "$names" "$vacant")"; then
-      echo "note: as a standby $from will be called $vacant, because $to waits for this name" >&2
+      echo "as a standby $from will be called $vacant, because $to waits for this name" >&2
       exit 0
     fi ;;
   esac
@@ -156,6 +158,6 @@ _pg_warn_of_silent_standbys() {
     end loop;
     raise notice 'warning: the standby % has not confirmed the last writes. The stop may wait for it (wal_sender_timeout is %)',
       names, current_setting('wal_sender_timeout');
-  end \$\$" 2>&1) || echo "note: cannot tell whether the stop would wait for a standby: $(printf '%s\n' "$pg_said" | head -n 1)" >&2
+  end \$\$" 2>&1) || echo "cannot tell whether the stop would wait for a standby: $(printf '%s\n' "$pg_said" | head -n 1)" >&2
   printf '%s\n' "$pg_said" | sed -n 's/.*\(warning: the standby \)/\1/p' >&2
 }

@@ -96,7 +96,7 @@ _pg_nodes_admit_each_other() {
   if printf '%s\n' "$all_pg_login_result" | sed -n "s/^\([^ ]*\) error /from \1: /p" | grep . >&2; then exit 1; fi
   # After a change, the nodes get the password one by one. A standby learns it only when it replicates again.
   for other in $(printf '%s\n' "$all_pg_login_result" | sed -n 's/ password$//p'); do
-    echo "note: $node does not accept the password that $other has stored. That ends when all nodes are set up and replicate" >&2
+    echo "$node does not accept the password that $other has stored. That ends when all nodes are set up and replicate" >&2
   done
   printf '%s\n' "$all_pg_former_role" | while read -r other role; do
     case $other,$role in "$node",* | *,down | *,unknown) continue ;; esac

@@ -367,10 +367,10 @@ _pg_is_not_frozen() {
   done
 }
 
-# _pg_replay_obstacle: prints which queries hold up the replay, with the remedy.
+# _pg_replay_obstacle: prints the sessions that hold up the replay, if there are any.
 _pg_replay_obstacle() {
-  sql "select 'queries hold up the replay (' || string_agg(distinct usename, ', ') || '). To end them: select pg_terminate_backend(p) from unnest(array['
-      || string_agg(pid::text, ', ') || ']) p' from ($(_pg_blocking_readers)) q"
+  pg_x=$(sql "select pid || ' ' || usename from ($(_pg_blocking_readers)) q") || return 126
+  [ -z "$pg_x" ] || printf '%s\n' "$pg_x" | _node_name_sessions
 }
 
 # _pg_blocking_readers: prints a query for their sessions.
@@ -386,26 +386,26 @@ _pg_blocking_readers() {
 # _pg_replay_has_ended: whether it is complete, or somebody has paused it.
 _pg_replay_has_ended() { (_pg_replay_is_complete) || [ "$(sql 'select pg_is_wal_replay_paused()')" = t ]; }
 
-# _pg_replay_despite_readers: ends and names each such session until then.
+# _pg_replay_despite_readers COMMAND...: ends and names each such session until that command succeeds.
 _pg_replay_despite_readers() {
-  until _pg_replay_has_ended >/dev/null; do
+  until "$@" >/dev/null; do
     sql "with q as materialized ($(_pg_blocking_readers)) select 'note: ended session ' || pid || ' of ' || usename || ' in ' || datname
       || ', which held up the replay' from q where pg_terminate_backend(pid)" >&2 || return
     sleep 0.1
   done
 }
 
-# _pg_replays_freely: fails if queries hold up the replay for two seconds. A
-# promotion would wait for them.
-_pg_replays_freely() {
+# _pg_has_lasting_readers: whether queries hold up the replay for two seconds, and names them. A shorter conflict ends by itself.
+_pg_has_lasting_readers() {
   for pg_pause in 0 1 1; do
-    sleep "$pg_pause"
-    pg_x=$(_pg_replay_obstacle) || return 126
-    [ -n "$pg_x" ] || return 0
+    [ "$pg_pause" = 0 ] || sleep "$pg_pause"
+    pg_x=$(_pg_replay_obstacle 2>/dev/null) && [ -n "$pg_x" ] || return 1
   done
-  echo "$pg_x" >&2
-  return 1
+  echo "$pg_x"
 }
+
+# _pg_has_replayed LSN
+_pg_has_replayed() { [ "$(sql "select pg_last_wal_replay_lsn() >= '$1' or pg_is_wal_replay_paused()")" = t ]; }
 
 # can_commit: does a primary acknowledge commits? It may be read-only, or lack a
 # synchronous standby.

@@ -23,6 +23,16 @@ _pg_awaited_standbys() {
     where $(_pg_server_value "'synchronous_commit'") !~* '^(off|local|false|no|0)$'"
 }
 
+# _sync_is_primary: whether this node can have such a wait.
+_sync_is_primary() { pg_is primary; }
+
+# _sync_is_required: whether a commit needs a standby now.
+_sync_is_required() {
+  local names
+  names=$(_pg_awaited_standbys) || exit 126
+  [ -n "$names" ]
+}
+
 # _pg_future_standbys: prints the names of each node besides the target whose server runs, a line for each.
 _pg_future_standbys() {
   local other role
@@ -31,16 +41,16 @@ _pg_future_standbys() {
   done
 }
 
-# _pg_suspended_standbys: prints the value that hawiz has suspended here. Fails if there is none, or if somebody has set another one since.
-_pg_suspended_standbys() {
+# _sync_is_suspended: prints the value that hawiz has suspended here. Fails if there is none, or if somebody has set another one since.
+_sync_is_suspended() {
   pg_find || exit 126
   grep -qs '^hawiz[.]suspended_standbys' "$pg_data/postgresql.auto.conf" &&
     grep -qx "synchronous_standby_names = ''" "$pg_data/postgresql.auto.conf" &&
     sed -n "s/^hawiz[.]suspended_standbys = '\(.*\)'\$/\1/p" "$pg_data/postgresql.auto.conf"
 }
 
-# _pg_suspend_sync: the commits that wait return at once.
-_pg_suspend_sync() {
+# _sync_suspend: the commits that wait return at once.
+_sync_suspend() {
   local names rest
   pg_find && names=$(sql 'show synchronous_standby_names') || return
   rest=$(sed -E '/^hawiz[.](suspended|own)_standbys/d; s/^[[:space:]]*synchronous_standby_names/hawiz.own_standbys/' "$pg_data/postgresql.auto.conf") || return
@@ -48,8 +58,8 @@ _pg_suspend_sync() {
     _pg_write "$pg_data/postgresql.auto.conf" && pg_do reload
 }
 
-# _pg_restore_sync: also on a standby, for its next promotion.
-_pg_restore_sync() {
+# _sync_restore: also on a standby, for its next promotion.
+_sync_restore() {
   local rest
   pg_find && rest=$(sed -E '/^(hawiz[.]suspended_standbys|synchronous_standby_names)/d; s/^hawiz[.]own_standbys/synchronous_standby_names/' \
     "$pg_data/postgresql.auto.conf") || return
@@ -57,10 +67,10 @@ _pg_restore_sync() {
   ! _pg_up >/dev/null || pg_do reload
 }
 
-# _pg_can_restore_sync: whether the wait is suspended here, and its restoring would block no commit. A new standby gets two seconds to catch up.
-_pg_can_restore_sync() {
+# _sync_can_restore: whether the wait is suspended here, and its restoring would block no commit. A new standby gets two seconds to catch up.
+_sync_can_restore() {
   local names streaming pause
-  pg_find && names=$(_pg_suspended_standbys) || return
+  pg_find && names=$(_sync_is_suspended) || return
   [ ! -e "$pg_data/standby.signal" ] || return 0
   _pg_up >/dev/null || return
   for pause in 0 0.5 1.5; do
@@ -77,7 +87,7 @@ _pg_can_restore_sync() {
 _pg_sync_is_in_force() {
   local names
   pg_find || return
-  names=$(_pg_suspended_standbys) || return 0
+  names=$(_sync_is_suspended) || return 0
   [ -e "$pg_data/standby.signal" ] || [ "$(sql 'select count(*) from pg_stat_replication')" != 0 ] || return 0
   echo "synchronous replication ($names) is still suspended on $node" >&2
   return 1

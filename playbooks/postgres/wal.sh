@@ -97,7 +97,7 @@ _pg_same_cluster() {
     esac
     case $pg_mine,$pg_theirs in
     *,*:empty:*)
-      echo "note: $pg_node has another cluster, which is empty. A copy will replace it" >&2 ;;
+      echo "$pg_node has another cluster, which is empty. A copy will replace it" >&2 ;;
     *:empty:*,*)
       if pg_runs; then
         echo "$node runs an empty cluster, and $pg_node has another cluster." \

@@ -61,6 +61,6 @@ _kv_drill_start() {
     return 1
   fi
   case $kv_now in
-    *min_slaves_good_slaves*) kv_do "CONFIG SET min-replicas-to-write 0" && echo "note: min-replicas-to-write is not exercised" >&2 ;;
+    *min_slaves_good_slaves*) kv_do "CONFIG SET min-replicas-to-write 0" && echo "min-replicas-to-write is not exercised" >&2 ;;
   esac
 }

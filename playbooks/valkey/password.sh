@@ -80,7 +80,7 @@ _kv_given_fits() {
           echo "the server on $kv_x rejects this password: it has another one, or its default user is off (ACL). Enter the primary's present one" >&2
           exit 1
         fi
-        if [ "$kv_x" = "$node" ]; then _kv_can_take_given || exit; else echo "note: $kv_x has another password than the primary until it is set up" >&2; fi ;;
+        if [ "$kv_x" = "$node" ]; then _kv_can_take_given || exit; else echo "$kv_x has another password than the primary until it is set up" >&2; fi ;;
       *"not known"* | *"name resolution"* | *"not resolve"*)
         echo "$node cannot resolve $kv_peer. Give $kv_x its address in the site file: vars = { address = \"...\" }" >&2
         exit 1 ;;

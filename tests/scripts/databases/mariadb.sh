@@ -69,6 +69,21 @@ case_a_primary_under_the_global_read_lock_gives_no_service() {
   sql a "kill $blocker"
 }
 
+case_a_backup_on_the_target_is_ended_only_after_a_typed_answer() {
+  row=999950
+  for lock in "lock tables app.written read" "flush tables with read lock"; do
+    begin_on a
+    sql b "$lock; do sleep(600)" >/dev/null 2>&1 &
+    until blocker=$(sql b "select id from information_schema.processlist where state = 'User sleep'") && [ -n "$blocker" ]; do sleep 0.1; done
+    put $((row += 1))
+    refused 4 "failover/readers" failover --to b --yes
+    grep "session $blocker of" "$dir/refused"
+    typed failover/readers b failover --to b --yes
+    has b "$row"
+    primary=b
+  done
+}
+
 case_a_failover_names_the_session_that_holds_a_lock_and_not_the_waiting_write() {
   begin_on a
   for lock in "backup stage start; backup stage block_commit" "lock tables app.written read" "begin; select * from app.written for update"; do

@@ -202,7 +202,7 @@ case_a_timeline_that_only_the_source_finds_in_the_archive_refuses_it() {
   at a "select pg_reload_conf()"
 }
 
-case_a_query_that_holds_up_the_replay_refuses_it() {
+case_a_query_that_holds_up_the_replay_is_ended_only_after_a_typed_answer() {
   once adopt
   at b "alter system set max_standby_streaming_delay = -1"
   at b "select pg_reload_conf()"
@@ -210,8 +210,10 @@ case_a_query_that_holds_up_the_replay_refuses_it() {
   until [ "$(at b "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]; do sleep 0.05; done
   at a "alter table t alter n set default 0"
   until [ "$(at b "select wait_event_type from pg_stat_activity where backend_type = 'startup'")" = Lock ]; do sleep 0.05; done
-  refused 4 "queries hold up the replay" failover --to b --yes
-  at b "$(grep -o -m 1 'select pg_terminate_backend[^;]*]) p' "$dir/refused" | head -n 1)"
+  refused 4 "failover/readers" failover --to b --yes
+  [ "$(at b "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]
+  typed failover/readers b failover --to b --yes
+  [ "$(at b "select pg_is_in_recovery(), count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = "f|0" ]
 }
 
 case_the_former_primary_takes_the_parameters_of_the_standby_and_does_not_promote_itself() {

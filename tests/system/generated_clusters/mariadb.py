@@ -195,8 +195,6 @@ class Mariadb(Cluster):
     def follow_notes(self, primary: Host, said: str) -> None:
         if f"these events do not run on {primary.name}: app.tick" in said:
             self.sql(primary, "alter event app.tick enable; set global event_scheduler = ON")
-        if f"semi-synchronous replication is off on {primary.name}, although" in said:
-            self.sql(primary, "set global rpl_semi_sync_master_enabled = 1")
 
     def connect(self, address: str, user: str) -> Writer:
         limits = {"connect_timeout": 3, "read_timeout": 10, "write_timeout": 10}

@@ -251,7 +251,7 @@ def blocked_writes_are_no_service(it: Cluster) -> None:
     it.subject.sql(source, "flush local binary logs")
     clients = "show status like 'Rpl_semi_sync_source_clients'"
     until(lambda: it.subject.sql(source, clients).endswith("\t0"), "the standbys are disconnected")
-    it.hawiz("status", code=4, says="SET GLOBAL rpl_semi_sync_source_enabled = OFF")
+    it.hawiz("status", code=4, says=f"hawiz run suspend-sync --on {source}")
     for node in standbys:
         it.subject.sql(node, "start replica")
     it.roles()
