@@ -30,7 +30,7 @@ _sv_drill_copy() {
     none) return 0 ;;
     shared)
       sv_said=$(copy_folders 2>&1) && return
-      case $sv_said in *"keeps changing"*) echo "note: the active node wrote while its files were copied" >&2; return 0 ;; esac
+      case $sv_said in *"keeps changing"*) echo "the active node wrote while its files were copied" >&2; return 0 ;; esac
       printf '%s\n' "$sv_said" >&2
       return 1 ;;
   esac

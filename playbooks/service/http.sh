@@ -1,0 +1,46 @@
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
+# Tells whether the application behind a web server answers. A status of 5xx counts only if `setup` has seen a better one, because the
+# default site of the server may be unused.
+
+# _sv_http_note: prints the file that has `http`, `https`, or `none` for another protocol.
+_sv_http_note() { echo "/var/lib/hawiz-folders/$name.protocol"; }
+
+# _sv_has_http_note: whether `setup` has written that file.
+_sv_has_http_note() {
+  local file
+  file=$(_sv_http_note)
+  [ -s "$file" ]
+}
+
+# _sv_http_status SCHEME: prints the status of the service's first page on this node. Fails if there is no HTTP answer.
+_sv_http_status() {
+  local host="${vip:-$node_address}"
+  case $host in *:*) host=[$host] ;; esac
+  curl -q -gsk --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "$1://$host:$port/" 2>/dev/null
+}
+
+# _sv_protocol: prints the word for that file, or `-` if this node cannot tell it. A server of another protocol is asked only once.
+_sv_protocol() {
+  local scheme code
+  if grep -s . "$(_sv_http_note)"; then return 0; fi
+  command -v curl >/dev/null && _sv_is_here >/dev/null && _host_listens t "$port" || { echo -; return 0; }
+  for scheme in https http; do
+    code=$(_sv_http_status "$scheme") || continue
+    case $code in 5*) echo - ;; *) echo "$scheme" ;; esac
+    return 0
+  done
+  # The virtual IP may not be there yet.
+  if [ -z "$vip" ] || _host_has_address "$vip"; then echo none; else echo -; fi
+}
+
+# _sv_known_protocol LINES: prints the first word that a node has told.
+_sv_known_protocol() { _node_words "$1" | grep -m 1 .; }
+
+# _sv_gives_no_new_error: fails for a status of 5xx, if `setup` has seen a better one.
+_sv_gives_no_new_error() {
+  local scheme='' code
+  { read -r scheme <"$(_sv_http_note)"; } 2>/dev/null || :
+  case $scheme in http*) ;; *) _node_skip "no HTTP answer is on record" ;; esac
+  code=$(_sv_http_status "$scheme") || _node_skip "curl gets no answer"
+  case $code in 5*) echo "its first page has the HTTP status $code" >&2; return 1 ;; esac
+}
