@@ -105,6 +105,6 @@ _guard_note_templates() {
   for guard_unit in $units; do
     guard_x=${guard_unit%.service}@.service
     [ -z "$(systemctl list-unit-files --no-legend --no-pager "$guard_x" 2>/dev/null)" ] ||
-      echo "note: the boot guard also covers each instance of $guard_x: they start only on the active node" >&2
+      echo "the boot guard also covers each instance of $guard_x: they start only on the active node" >&2
   done
 }

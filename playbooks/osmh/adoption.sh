@@ -137,3 +137,6 @@ END
   [ "$1" = others ] || [ -z "$forgets" ] || echo "note: a reload or restart of HAProxy can put $target back into rotation." \
     "To prevent that, add \`load-server-state-from-file local\` and \`server-state-file-name $lb_keep/BACKEND.state\` to:$forgets" >&2
 }
+
+# _osmh_is_out BACKEND: whether an operator has drained the target there, or set it to maintenance.
+_osmh_is_out() { haproxy_is drained "$lb_socket" "$1" "$(_osmh_server_in "$target_lb_server" "$1")"; }

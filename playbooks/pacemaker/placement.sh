@@ -54,7 +54,7 @@ _pm_choose_move() {
       _pm_is_in_site "$candidate" || continue
       kept_on=$(_pm_predict constraint "$1" "$candidate") || continue
       [ "$kept_on" = "$candidate" ] || continue
-      echo "note: Pacemaker will keep $group on $candidate, so the step that puts $1 on standby will be skipped" >&2
+      echo "Pacemaker will keep $group on $candidate, so the step that puts $1 on standby will be skipped" >&2
       echo "$candidate constraint"
       return 0
     done

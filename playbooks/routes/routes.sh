@@ -28,7 +28,7 @@ _route_kept_for() {
 _route_remember_ttl() {
   route_file=$(_route_ttl_file) route_seconds=$(_route_kept_for)
   { (umask 077 && mkdir -p "${route_file%/*}") && echo $(($(date +%s) + route_seconds + 1)) | _disk_write "$route_file"; } ||
-    echo "note: a failover in the next $route_seconds s would not wait for the former TTL" >&2
+    echo "a failover in the next $route_seconds s would not wait for the former TTL" >&2
 }
 
 # Whether the name had a longer TTL than the site wants, when the failover began.

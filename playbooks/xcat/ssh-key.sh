@@ -37,7 +37,7 @@ xcat_share_key() {
           printf '\nHost *\n' >>/root/.ssh/config
           printf '  IdentityFile ~/.ssh/%s\n' id_rsa id_rsa.hawiz-bak id_ecdsa id_ed25519 >>/root/.ssh/config
         fi
-        echo "note: root's earlier key on $node is now /root/.ssh/id_rsa.hawiz-bak; ssh still offers it" >&2
+        echo "root's earlier key on $node is now /root/.ssh/id_rsa.hawiz-bak; ssh still offers it" >&2
       fi
       _disk_flush /root/.ssh/*
       cp /etc/xcat/hawiz-ssh/id_rsa /etc/xcat/hawiz-ssh/id_rsa.pub /root/.ssh/ ;;

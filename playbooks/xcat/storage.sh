@@ -69,7 +69,7 @@ whole() {
           return 1
         fi
       done ;;
-    outdated) echo "note: $1 has changed since it was copied to $shared. That copy was never used; setup sets it aside and copies again" >&2 ;;
+    outdated) echo "$1 has changed since it was copied to $shared. That copy was never used; setup sets it aside and copies again" >&2 ;;
     diverged)
       echo "$shared$1 is a copy of this node's $1, made $(sed -n 's/^at //p' "$shared$1/.hawiz-copy"), and both have changed since. $choose" >&2
       return 1 ;;

@@ -16,7 +16,7 @@ use crate::ui::labels::describe_no_standby;
 use crate::ui::layout::without_numbers;
 use crate::ui::node_rows::{label_width, node_label, node_row};
 use crate::ui::{Emphasis, OutputFormat, Style};
-use hawiz_control::failed_tests::DRILL;
+use hawiz_control::failed_tests::{CHECK, DRILL};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
@@ -54,7 +54,7 @@ pub(super) fn run(
     for other in selected.system_names().into_iter().filter(|name| selected.is_colocated_with(name)) {
         warn(&format!("warning: {other} does not move, and must be on the same node. To move all, leave out --only"));
     }
-    heed_failed_drills(common, &mut run, args)?;
+    heed_failed_tests(common, &mut run, args)?;
     if args.dryrun {
         return run.dry_run(common, args);
     }
@@ -89,17 +89,25 @@ pub(super) fn run(
     Ok(ended.exit)
 }
 
-/// Refuses a planned failover to a node whose last drill has failed. Any other one names that before its question.
-fn heed_failed_drills(common: &GlobalArgs, run: &mut RunPlan, args: &RunArgs) -> Result<(), Fatal> {
+/// Refuses a planned failover to a node whose last drill has failed, or that still lacks what `check failover` has missed. Any other
+/// one names that before its question.
+fn heed_failed_tests(common: &GlobalArgs, run: &mut RunPlan, args: &RunArgs) -> Result<(), Fatal> {
     let (state_dir, answers) = (common.state_dir()?, answer_flags::for_each(&run.plans(), &args.answer)?);
     for (SystemPlan { files, loaded, .. }, answer) in run.systems.iter().zip(answers) {
-        let Some(why) = failed_tests::load(&state_dir, files).drill_of(&loaded.plan) else { continue };
-        let is_overridden = answer_flags::parse_overrides(&answer.overrides)?.iter().any(|(id, _)| id == DRILL);
-        if loaded.plan.lost_node().is_none() && !is_overridden {
-            let hint = format!("correct the cause and run `hawiz drill`, or add --override {DRILL}=REASON");
-            return Err(Fatal::new(Exit::NotReady, loaded.plan.with_system(&why)).hint(hint));
+        let (plan, mut tests) = (&loaded.plan, failed_tests::load(&state_dir, files));
+        let mut lacks = None;
+        if !tests.lacking.is_empty() && !args.offline {
+            lacks = tests.repeat_lacks(plan, &files.site, &mut readiness::read_only_fleet(common, loaded)?);
         }
-        run.notes.push(loaded.plan.with_system(&why));
+        for (id, why, remedy) in [(DRILL, tests.drill_of(plan), " and run `hawiz drill`"), (CHECK, lacks, "")] {
+            let Some(why) = why.map(|why| plan.with_system(&why)) else { continue };
+            let is_overridden = answer_flags::parse_overrides(&answer.overrides)?.iter().any(|(it, _)| it == id);
+            if plan.lost_node().is_none() && !is_overridden {
+                let hint = format!("correct the cause{remedy}, or add --override {id}=REASON");
+                return Err(Fatal::new(Exit::NotReady, why).hint(hint));
+            }
+            run.notes.push(why);
+        }
     }
     Ok(())
 }

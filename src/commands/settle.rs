@@ -3,7 +3,7 @@
 //! A fenced node comes back with its services enabled and its data mounted, perhaps days later. The
 //! system record on the nodes keeps such pending clean-ups.
 //!
-//! [`hawiz_control::clean_up`] decides what is done about each.
+//! [`hawiz_control::advice::clean_up`] decides what is done about each.
 
 use crate::cli::{AnswerArgs, GlobalArgs, RunArgs};
 use crate::console::{CommandResult, color_mode, ends_with, is_interactive, print, print_wrapped, warn};
@@ -20,8 +20,9 @@ use crate::runner::{preview, takeover};
 use crate::ui::Style;
 use anyhow::Context;
 use hawiz_control::Situation;
+use hawiz_control::advice::clean_up::Remedy;
 use hawiz_control::application::in_order;
-use hawiz_control::clean_up::{self, Closing, Remedy};
+use hawiz_control::clean_up::{self, Closing};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::application::whole_run;
 use hawiz_core::plan::{Plan, Procedure};

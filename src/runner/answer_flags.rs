@@ -2,6 +2,7 @@
 
 use crate::cli::AnswerArgs;
 use crate::load::LoadedPlan;
+use hawiz_control::failed_tests::{CHECK, DRILL};
 use hawiz_core::plan::{OnFailure, Plan, Step, StepKind};
 use hawiz_core::problem::{Exit, Fatal, did_you_mean};
 use hawiz_playbook::site::name_in;
@@ -73,5 +74,5 @@ fn can_be_overridden(plan: &Plan, step: &Step) -> bool {
 fn is_of_hawiz(plan: &Plan, id: &str) -> bool {
     // The rollback of a deactivation promotes its node.
     (plan.activates || plan.closing.is_some()) && plan.data.is_some() && id == hawiz_core::plan::DATA
-        || plan.failover.is_some() && id == hawiz_control::failed_tests::DRILL
+        || plan.failover.is_some() && [DRILL, CHECK].contains(&id)
 }

@@ -5,7 +5,7 @@ use super::readiness;
 use super::roles::{Contact, connect};
 use crate::cli::GlobalArgs;
 use crate::ui::layout::time_span;
-use hawiz_control::diagnosis::time_of_data;
+use hawiz_control::survey::diagnosis::time_of_data;
 use hawiz_core::problem::Fatal;
 use std::time::Duration;
 

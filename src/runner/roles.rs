@@ -14,7 +14,7 @@ use crate::runner::readiness::{self};
 use crate::runner::reading::Reading;
 use crate::ui::term::TermView;
 use crate::ui::{OutputFormat, Style, View, Views};
-use hawiz_control::source_and_target;
+use hawiz_control::source_and_target::{self, Search};
 use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::{Plan, Procedure};
 use hawiz_core::problem::{Exit, Fatal};
@@ -124,26 +124,19 @@ pub fn requested_roles(roles: &FailoverArgs, inputs: &InputArgs) -> Result<Failo
 pub fn plan_failover(
     common: &GlobalArgs,
     mut files: LoadedFiles,
-    mut roles: FailoverRequest,
+    roles: FailoverRequest,
     contact: &Contact,
     attest: &[String],
 ) -> Result<SystemPlan, Fatal> {
-    let mut fleet = None;
-    if contact.nodes && source_and_target::needs_nodes(&files, &roles) {
-        let is_exclusive = files.playbook.is_exclusive();
-        let plan = files.make_plan(if is_exclusive { Procedure::Failover } else { Procedure::Status }, None, None)?;
-        let nodes = &mut readiness::nodes(fleet.insert(connect(common, &files, &plan, attest, contact)?));
-        let inspect = &|plan: &Plan, client: &mut dyn NodeClient| contact.inspect(plan, client);
-        let search = source_and_target::Search { files: &files, nodes, inspect, attest };
-        if !is_exclusive {
-            roles.from = search.source_in_cluster(&plan, &roles, contact.takes_any)?;
-        } else if let Some(reason) = search.complete(&plan, &mut roles)? {
-            warn(&reason);
-        }
-    }
-    if contact.takes_any {
-        source_and_target::take_any_target(&files, &mut roles);
-    }
+    let is_open = contact.nodes && source_and_target::needs_nodes(&files, &roles);
+    let plan = is_open.then(|| source_and_target::plan_of_search(&files)).transpose()?;
+    let mut fleet = plan.as_ref().map(|plan| connect(common, &files, plan, attest, contact)).transpose()?;
+    let mut nodes = fleet.as_mut().map(|fleet| readiness::nodes(fleet));
+    let inspect = &|plan: &Plan, client: &mut dyn NodeClient| contact.inspect(plan, client);
+    let search =
+        plan.as_ref().zip(nodes.as_mut()).map(|(plan, nodes)| Search { files: &files, plan, nodes, inspect, attest });
+    let (roles, reason) = source_and_target::choose(&files, roles, search, contact.takes_any)?;
+    reason.iter().for_each(|reason| warn(reason));
     files.off = attested_off(common, &files, (&Procedure::Failover, None, Some(&roles)), attest, contact)?;
     Ok(SystemPlan { loaded: files.load_plan(Procedure::Failover, None, Some(roles))?, files, fleet })
 }

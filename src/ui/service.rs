@@ -35,7 +35,10 @@ pub fn service_time_text(time: &ServiceTime, verdict: Verdict) -> String {
     let estimate = if is_open { "estimate; it may have been back before the run was resumed" } else { "estimate" };
     let notes: Vec<String> = (!time.measured).then(|| estimate.into()).into_iter().chain(target).collect();
     let target = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join("; ")) };
-    let down = format!("{bound}{}", ms(time.down_ms));
+    let down = match time.since_last_write_ms {
+        Some(longest) => format!("up to {} (since the last known write), {bound}{}", ms(longest), ms(time.down_ms)),
+        None => format!("{bound}{}", ms(time.down_ms)),
+    };
     match verdict {
         _ if time.still_down => format!("The service has been down for {down}{target}."),
         // The outage began before the run.
@@ -60,6 +63,7 @@ mod tests {
             down_ms: 3_900,
             still_down: false,
             at_least: false,
+            since_last_write_ms: None,
             at_most: false,
             measured: true,
             target_ms: Some(30_000),
@@ -77,6 +81,9 @@ mod tests {
             unplanned
                 .ends_with(", 3.9 s without service (estimate; it may have been back before the run was resumed).")
         );
+        let lost = ServiceTime { at_least: true, since_last_write_ms: Some(200_000), ..time };
+        let text = service_time_text(&lost, Verdict::Completed);
+        assert!(text.contains("up to 3 min 20 s (since the last known write), at least "), "{text}");
         let late = ServiceTime { down_ms: 130_000, still_down: true, at_least: true, ..time };
         let text = "The service has been down for at least 2 min 10 s (target of 30 s missed).";
         assert_eq!(service_time_text(&late, Verdict::Failed), text);
@@ -90,6 +97,7 @@ mod tests {
             down_ms: 3_900,
             still_down: false,
             at_least: false,
+            since_last_write_ms: None,
             at_most: false,
             measured: true,
             target_ms: None,

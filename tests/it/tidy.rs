@@ -212,12 +212,12 @@ fn reads_meaning_from_text(line: &str) -> bool {
 /// The number of such lines in each file that decides. Some parse a stored format. Others guess a meaning that the planner
 /// knows, and should get a field instead. A number may only fall.
 const READS_TEXT: &[(&str, usize)] = &[
-    ("src/commands/check/firewall.rs", 1),
-    ("src/commands/check/needs.rs", 4),
     ("src/commands/drill/mod.rs", 1),
     ("src/runner/check_results.rs", 1),
     ("src/runner/login_prompts.rs", 1),
     ("src/runner/notify/delivery.rs", 5),
+    ("crates/control/src/needs/firewall.rs", 1),
+    ("crates/control/src/needs/mod.rs", 4),
     ("crates/control/src/takeover.rs", 2),
     ("crates/core/src/plan/concerns.rs", 2),
     ("crates/core/src/plan/mod.rs", 2),
@@ -366,17 +366,34 @@ fn no_file_names_a_path_of_one_machine() {
 }
 
 #[test]
-fn a_module_of_the_engine_uses_only_those_above_it_in_its_table() {
-    let engine = testkit::project().join("crates/engine/src");
-    let map = std::fs::read_to_string(engine.join("lib.rs")).expect("it exists");
+fn a_module_uses_only_those_above_it_in_the_table_of_its_crate() {
+    ["crates/engine/src", "crates/control/src"].into_iter().for_each(assert_layers);
+}
+
+/// The names that a source text adds to a `Situation`, unless a field or another type could have them too.
+fn methods_of_situation(code: &str) -> Vec<&str> {
+    let blocks = code.split("impl Situation {").skip(1).filter_map(|rest| rest.split("\n}").next());
+    let names = blocks.flat_map(|block| block.split(" fn ").skip(1)).filter_map(|rest| rest.split(['(', '<']).next());
+    names.filter(|name| name.contains('_')).collect()
+}
+
+fn assert_layers(folder: &str) {
+    let folder = testkit::project().join(folder);
+    let map = std::fs::read_to_string(folder.join("lib.rs")).expect("it exists");
     let rows = map.lines().filter_map(|line| line.strip_prefix("//! | `")?.split([':', '`']).next());
     let order: Vec<&str> = rows.collect();
     assert!(order.len() > 10);
-    for (at, module) in order.iter().enumerate() {
-        let files = std::fs::read_dir(engine.join(module)).into_iter().flatten().map(|file| file.unwrap().path());
-        for file in files.chain([engine.join(format!("{module}.rs"))]).filter(|file| file.exists()) {
-            let text = std::fs::read_to_string(&file).expect("it is text");
-            let code: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let code_of = |module: &str| -> Vec<(PathBuf, String)> {
+        let files = std::fs::read_dir(folder.join(module)).into_iter().flatten().map(|file| file.unwrap().path());
+        let files = files.chain([folder.join(format!("{module}.rs"))]).filter(|file| file.is_file());
+        let files = files.filter(|file| !file.to_string_lossy().ends_with("tests.rs"));
+        files.map(|file| (file.clone(), code(&file).into_iter().map(|(_, line)| line + "\n").collect())).collect()
+    };
+    let all = Vec::from_iter(order.iter().map(|module| code_of(module)));
+    for (at, files) in all.iter().enumerate() {
+        for (file, code) in files {
+            let mut later = all[at + 1..].iter().flatten().flat_map(|(_, code)| methods_of_situation(code));
+            assert_eq!(later.find(|name| code.contains(&format!(".{name}("))), None, "{}", file.display());
             let used = order[at + 1..].iter().find(|later| {
                 let is_listed = |list: &str| list.split([',', ' ', '}']).any(|name| name == **later);
                 [";", "::"].iter().any(|end| code.contains(&format!("crate::{later}{end}")))

@@ -213,9 +213,11 @@ fn every_text_of_a_shipped_playbook_is_in_its_translation() {
 /// A sentence that is reworded in the source would silently stay English.
 #[test]
 fn the_shipped_translations_have_the_present_sentences_of_the_wizard() {
-    let folders =
-        ["src/commands/wizard", "src/commands/status", "src/runner", "crates/control/src", "crates/control/src/advice"];
-    let folders = folders.into_iter().chain(["crates/core/src", "crates/core/src/plan"]);
+    let of_control =
+        ["", "advice", "menu", "situation", "survey", "verdict"].map(|it| format!("crates/control/src/{it}"));
+    let others =
+        ["src/commands/wizard", "src/commands/status", "src/runner", "crates/core/src", "crates/core/src/plan"];
+    let folders = of_control.iter().map(String::as_str).chain(others);
     let files =
         folders.flat_map(|folder| std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).unwrap());
     let source =

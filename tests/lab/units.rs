@@ -176,10 +176,10 @@ fn a_service_is_what_systemd_says_of_all_its_units() {
 fn what_a_unit_lacks_is_named(host: &Host) {
     let functions = concat!(
         include_str!("../../crates/core/src/catalog/library/readers.sh"),
-        include_str!("../../src/commands/check/needs/units.sh"),
+        include_str!("../../crates/control/src/needs/units.sh"),
         include_str!("../../playbooks/service/web_servers.sh"),
-        include_str!("../../src/commands/check/needs/servers.sh"),
-        include_str!("../../src/commands/check/needs/ports.sh")
+        include_str!("../../crates/control/src/needs/servers.sh"),
+        include_str!("../../crates/control/src/needs/ports.sh")
     );
     let ask = |call: &str| {
         let script = format!("set -eu; moved= addresses= ports= made= user=\n{functions}{call}");

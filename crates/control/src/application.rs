@@ -4,9 +4,9 @@
 //! Systems with the same set of nodes share one failover target. If one of them has no route, such as a database
 //! without a virtual IP, the others can reach it only locally, so all of them must be active on the same node.
 
-use crate::advice::{Advice, advice};
-use crate::situation::{HeldLock, WaysOn};
-use crate::state::SystemState;
+use crate::advice::Advice;
+use crate::situation::{Apart, HeldLock, WaysOn};
+use crate::verdict::SystemState;
 use crate::{Nodes, Situation, reachable_nodes};
 use hawiz_core::plan::application::whole_run;
 use hawiz_core::plan::{LookAnswer, Plan, Procedure, Step};
@@ -32,14 +32,6 @@ pub struct Placement {
     pub unknown: Vec<String>,
     /// The node that hawiz made active last.
     pub last: Option<String>,
-}
-
-/// The systems are not where they need each other.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Apart {
-    pub text: String,
-    /// Empty while a node is unknown.
-    pub advice: Vec<Advice>,
 }
 
 /// What a failover does with one system. A target that is left open is that of the systems with the same nodes.
@@ -144,11 +136,9 @@ fn describe(all: &[Placement], group: &[usize]) -> String {
 pub fn apart(all: &[Placement]) -> Option<Apart> {
     let is_clear = |group: &Vec<usize>| are_colocated(all, group) && group.iter().all(|at| all[*at].holders.len() < 2);
     let group = groups(all).into_iter().filter(is_clear).find(|group| places(all, group).len() > 1)?;
-    let move_to =
-        |node: &&String| advice(format!("Move all systems to {node}"), Command::failover(None, Some(node), false));
     let is_known = group.iter().all(|at| all[*at].unknown.is_empty());
-    let advice = places(all, &group).iter().filter(|_| is_known).map(move_to).collect();
-    Some(Apart { text: describe(all, &group), advice })
+    let places = places(all, &group).into_iter().filter(|_| is_known).cloned().collect();
+    Some(Apart { text: describe(all, &group), places })
 }
 
 /// Lets the situation of each system know what follows from the others. Returns the index of the one that is to be helped first.
@@ -200,9 +190,9 @@ pub fn overall_advice(situations: &[Situation], first: usize) -> Vec<Advice> {
 
 /// A failover moves all systems of its source, so each of them can refuse it.
 fn share_refusals(situations: &mut [Situation], first: usize) {
-    let mut all = Vec::from_iter(situations.iter().rev().flat_map(|it| it.verdicts.clone()));
-    all.retain(|(command, verdict)| matches!(command, Command::Failover { .. }) && verdict.refusal.is_some());
-    situations[first].verdicts.extend(all);
+    let mut all = Vec::from_iter(situations.iter().rev().flat_map(|it| it.outlooks.clone()));
+    all.retain(|(command, outlook)| matches!(command, Command::Failover { .. }) && outlook.refusal.is_some());
+    situations[first].outlooks.extend(all);
 }
 
 /// A takeover of a run and a failover of all systems meet the locks of each system. So these come first in the advice.
@@ -415,7 +405,7 @@ mod tests {
             ("DB:b web:a?", Some(("db is on b, web was last on a", 0))),
         ] {
             let found = apart(&systems(state));
-            assert_eq!(found.as_ref().map(|it| (it.text.as_str(), it.advice.len())), expected, "{state}");
+            assert_eq!(found.as_ref().map(|it| (it.text.as_str(), it.places.len())), expected, "{state}");
         }
     }
 }

@@ -2,20 +2,28 @@
 //!
 //! Invariant: a failed test makes its standby not ready. It never blocks an unplanned failover.
 
+use hawiz_core::node_client::NodeClient;
 use hawiz_core::plan::Plan;
 use hawiz_engine::inspect::Inspection;
+use hawiz_playbook::site::Site;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name with which `--override` accepts a failed drill.
 pub const DRILL: &str = "drill";
 
+/// The same for what `check failover` has found lacking on the target.
+pub const CHECK: &str = "check";
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct FailedTests {
     /// By the standby: the cause. Only another drill or a failover can show that it is gone.
     pub drills: BTreeMap<String, String>,
     /// By the target. `status` repeats them.
     pub checks: BTreeMap<String, FailedChecks>,
+    /// The targets that have lacked something. `status` and a planned failover ask them again.
+    pub lacking: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,6 +51,28 @@ impl FailedTests {
             true => self.checks.remove(to),
             false => self.checks.insert(to.clone(), FailedChecks { from: from.into(), steps }),
         };
+    }
+
+    /// Takes note of what the target of a failover lacks.
+    pub fn note_lacks(&mut self, target: &str, faults: &[String]) {
+        match faults.is_empty() {
+            true => self.lacking.remove(target),
+            false => self.lacking.insert(target.into()),
+        };
+    }
+
+    /// What the target of this failover still lacks, if it lacked something before.
+    pub fn repeat_lacks(&mut self, failover: &Plan, site: &Site, client: &mut dyn NodeClient) -> Option<String> {
+        let target = failover.target.as_deref().filter(|target| self.lacking.contains(*target))?;
+        client.greet(target).ok()?;
+        let source = failover.source().filter(|source| failover.is_source(source) && client.greet(source).is_ok());
+        let mut faults = crate::needs::lacking(failover, source, true, client).faults;
+        faults.retain(|fault| !site.accepts_warning(fault));
+        // Without the source, the firewalls cannot be compared.
+        if source.is_some() {
+            self.note_lacks(target, &faults);
+        }
+        (!faults.is_empty()).then(|| faults.join("; "))
     }
 
     /// The service has answered on this node, in a drill or really.

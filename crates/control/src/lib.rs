@@ -3,38 +3,38 @@
 //!
 //! Invariant: this crate uses no terminal, command-line flag or file. Only [`clean_up::close`] changes anything.
 //!
+//! A module uses only those above it, also through the methods that they add to a [`Situation`].
+//!
 //! | module | task |
 //! |---|---|
-//! | [`survey`] | queries the nodes and the service, and returns a [`Situation`]; start here |
-//! | [`situation`] | the survey's result: service availability, redundancy, unfinished work |
-//! | [`state`], [`statements`] | summarize a situation: as one word for monitoring, and as a sentence |
-//! | [`cluster`] | the role of each node, in a system that allows several active nodes |
-//! | [`advice`], [`precheck`] | recommend commands; test whether each command would be refused |
-//! | [`choices`], `cost` | the wizard's menu, and the downtime and data loss of each choice |
-//! | [`diagnosis`] | why the service is down; which node has which writes in a split brain |
-//! | [`source_and_target`], [`refusals`] | choose a failover's source and target; list why a plan would be refused |
-//! | [`data`] | what a promotion would lose now |
-//! | [`clean_up`] | what `settle` does about each pending clean-up |
-//! | [`application`] | checks the placement of an application's systems; selects those to fail over |
-//! | [`resume`], [`takeover`] | whether a run can be resumed, rolled back, or taken over by another host |
-//! | [`remainder`] | builds a plan from a run's remaining steps, or from its rollback |
-//! | [`setup`], [`removal`] | choose the runs of `setup all` and of `uninstall` |
-//! | [`certainty`] | whether a run will make a listed change |
-//! | [`failed_tests`] | the drills and checks that have failed, and still count |
-//! | [`lag`] | the replication lag of a standby |
+//! | `situation` | the facts: roles, service, redundancy, unfinished work |
+//! | `verdict` | judges them: one word for monitoring, one sentence, and whether a node is ready to take over |
+//! | `refusals` | lists why a plan would be refused |
+//! | `data` | what a promotion would lose now |
+//! | `needs` | what the target of a failover lacks |
+//! | `failed_tests` | the drills and checks that have failed, and still count |
+//! | `survey` | queries the nodes and the service, and returns a [`Situation`]; start here |
+//! | `advice` | recommends commands |
+//! | `menu` | the wizard's choices, with the downtime and data loss of each |
+//! | `application` | checks the placement of an application's systems; selects those to fail over |
+//! | `source_and_target` | chooses the roles of a failover |
+//! | `resume` | whether a run can be resumed or rolled back |
+//! | `takeover` | whether another control host can take a run over |
+//! | `remainder` | builds a plan from a run's remaining steps, or from its rollback |
+//! | `precheck` | tests whether each advised command would be refused |
+//! | `clean_up` | closes pending clean-ups |
+//! | `certainty` | whether a run will make a listed change |
+//! | `setup` | chooses the runs of `setup all` |
+//! | `removal` | chooses the runs of `uninstall` |
 
 pub mod advice;
 pub mod application;
 pub mod certainty;
-pub mod choices;
 pub mod clean_up;
-pub mod cluster;
-mod cost;
 pub mod data;
-pub mod diagnosis;
 pub mod failed_tests;
-pub mod lag;
-mod menu_numbers;
+pub mod menu;
+pub mod needs;
 pub mod precheck;
 pub mod refusals;
 pub mod remainder;
@@ -43,10 +43,9 @@ pub mod resume;
 pub mod setup;
 pub mod situation;
 pub mod source_and_target;
-pub mod state;
-pub mod statements;
 pub mod survey;
 pub mod takeover;
+pub mod verdict;
 
 pub use situation::Situation;
 

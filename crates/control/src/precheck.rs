@@ -3,13 +3,12 @@
 //! Invariant: only read-only commands are sent, and no lock is taken.
 //! Invariant: refusals come from the same functions as in the command's dry run.
 
-use crate::advice::Advice;
-use crate::clean_up::Remedy;
+use crate::advice::{Advice, clean_up::Remedy};
 use crate::data::Forecast;
-use crate::failed_tests::{DRILL, FailedTests};
-use crate::lag::Lag;
+use crate::failed_tests::{CHECK, DRILL, FailedTests};
 use crate::resume::Direction;
-use crate::state::SystemState;
+use crate::situation::{Lag, Outlook, Refusal};
+use crate::verdict::SystemState;
 use crate::{Nodes, Plans, Situation, refusals, remainder, source_and_target};
 use hawiz_core::data::Finding;
 use hawiz_core::plan::{DATA, LookAnswer, OnFailure, Plan, Procedure};
@@ -20,54 +19,7 @@ use hawiz_engine::inspect::{InspectOptions, Inspection, compare_facts, inspect_q
 use hawiz_playbook::planner::FailoverRequest;
 use std::time::Duration;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Refusal {
-    pub why: String,
-    /// What the false check has printed.
-    pub cause: Option<String>,
-    /// Without one, a person must remove the cause.
-    pub remedy: Option<Command>,
-    /// The id with which `--override` accepts it.
-    pub override_id: Option<String>,
-}
-
-impl Refusal {
-    /// The command lacks its program, so that nobody pastes it. `shown`: the causes that the screen has already.
-    pub fn describe(&self, command: &Command, shown: &[String]) -> String {
-        let is_shown = self.cause.as_ref().is_some_and(|cause| shown.contains(cause));
-        format!(
-            "`{}` is blocked: {}",
-            command.arguments().join(" "),
-            if is_shown { "the cause is above" } else { &self.why }
-        )
-    }
-}
-
-impl From<String> for Refusal {
-    fn from(why: String) -> Refusal {
-        Refusal { why, ..Refusal::default() }
-    }
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct Verdict {
-    pub refusal: Option<Refusal>,
-    /// What the run would state about the writes of the node that was active last.
-    pub loss: Option<Finding>,
-    /// Why the command may be refused later, although its checks pass now.
-    pub doubt: Option<String>,
-    pub changes_nothing: bool,
-    /// It lacks an input, so none of its checks was asked.
-    pub is_unchecked: bool,
-}
-
-impl Verdict {
-    pub(crate) fn refused(refusal: impl Into<Refusal>) -> Verdict {
-        Verdict { refusal: Some(refusal.into()), ..Verdict::default() }
-    }
-}
-
-/// Lists the commands that need a verdict. It is called again after each one.
+/// Lists the commands that need an outlook. It is called again after each one.
 pub type Wanted<'a> = &'a dyn Fn(&Situation) -> Vec<Command>;
 
 pub struct Precheck<'a, 'n> {
@@ -93,7 +45,7 @@ impl Precheck<'_, '_> {
     pub fn examine(mut self, situation: &mut Situation, wanted: Wanted) {
         self.examine_takeover(situation);
         self.judge_all(situation, wanted);
-        situation.remarks.extend(situation.verdicts.values().filter_map(|verdict| verdict.doubt.clone()));
+        situation.remarks.extend(situation.outlooks.values().filter_map(|outlook| outlook.doubt.clone()));
     }
 
     fn options(&self) -> InspectOptions<'static> {
@@ -103,10 +55,13 @@ impl Precheck<'_, '_> {
 
     fn judge_all(&mut self, situation: &mut Situation, wanted: Wanted) {
         while let Some(command) =
-            wanted(situation).into_iter().find(|command| !situation.verdicts.contains_key(command))
+            wanted(situation).into_iter().find(|command| !situation.outlooks.contains_key(command))
         {
-            let verdict = self.judge(&command, situation);
-            situation.verdicts.insert(command, verdict);
+            let outlook = self.judge(&command, situation);
+            situation.outlooks.insert(command, outlook);
+            let planned = situation.planned_failover().filter(|_| !situation.is_exclusive());
+            situation.can_cluster_fail_over =
+                planned.and_then(|way| Some(situation.outlooks.get(&way.command)?.refusal.is_none()));
         }
     }
 
@@ -167,15 +122,27 @@ impl Precheck<'_, '_> {
                 situation.mark_not_ready(&node, format!("a failover to {node} would be refused: {why}"));
             } else {
                 self.failed.checks.remove(&node);
+                if let Some(why) = self.lacks_of(active, &node) {
+                    situation.mark_not_ready(&node, why);
+                }
             }
         }
         situation.bad_lag().is_some()
     }
 
+    fn planned(&self, from: &str, to: &str) -> Option<Plan> {
+        let request = FailoverRequest { from: Some(from.into()), to: Some(to.into()), unplanned: false };
+        self.files.plan_with(Procedure::Failover, None, Some(request), &[]).ok()
+    }
+
+    fn lacks_of(&mut self, active: &str, node: &str) -> Option<String> {
+        let plan = self.failed.lacking.contains(node).then(|| self.planned(active, node))??;
+        self.failed.repeat_lacks(&plan, self.files.site(), self.nodes.client)
+    }
+
     fn refusal_by_failed_checks(&mut self, situation: &Situation, active: &str, node: &str) -> Option<String> {
         let steps = self.failed.checks.get(node).filter(|checks| checks.from == active)?.steps.clone();
-        let request = FailoverRequest { from: Some(active.into()), to: Some(node.into()), unplanned: false };
-        let plan = self.files.plan_with(Procedure::Failover, None, Some(request), &[]).ok()?;
+        let plan = self.planned(active, node)?;
         let refusal = repeat_checks(&plan, &steps, self.nodes.client, self.nodes.masker.clone()).into_iter().next();
         // A change is refused by its guard.
         let has_guard = plan.steps().any(|step| step.is_change() && steps.contains(&step.instance));
@@ -185,8 +152,7 @@ impl Precheck<'_, '_> {
     /// Marks the standbys as not ready if the comparison of facts would refuse the failover to each of them.
     fn compare_for_clients(&mut self, situation: &mut Situation, active: &str, standbys: &[String]) {
         let mut problem_of = |node: &String| {
-            let request = FailoverRequest { from: Some(active.into()), to: Some(node.clone()), unplanned: false };
-            let plan = self.files.plan_with(Procedure::Failover, None, Some(request), &[]).ok()?;
+            let plan = self.planned(active, node)?;
             let comparisons = compare_facts(&plan, self.nodes.client, self.nodes.masker.clone());
             let refusing = comparisons.iter().find(|comparison| comparison.answer == LookAnswer::No)?;
             Some((node.clone(), format!("a failover to {node} would be refused: {}", refusing.reason())))
@@ -196,7 +162,7 @@ impl Precheck<'_, '_> {
         }
     }
 
-    fn judge(&mut self, command: &Command, situation: &Situation) -> Verdict {
+    fn judge(&mut self, command: &Command, situation: &Situation) -> Outlook {
         let (procedure, target, request, attest) = match command.clone() {
             Command::Activate { node, attest } => (Procedure::Activate, Some(node), None, attest),
             Command::Failover { from: from @ Some(_), to, unplanned, attest } => {
@@ -216,7 +182,7 @@ impl Precheck<'_, '_> {
             Command::Settle => return self.judge_settle(situation),
             Command::Resume(_) => return self.judge_remainder(Direction::Run, situation),
             Command::Rollback { .. } => return self.judge_remainder(Direction::RollBack, situation),
-            _ => return Verdict::default(),
+            _ => return Outlook::default(),
         };
         let plan_without =
             |off: &[String]| self.files.plan_with(procedure.clone(), target.clone(), request.clone(), off);
@@ -224,35 +190,35 @@ impl Precheck<'_, '_> {
         let off = if whole.exclusive { source_and_target::can_be_left_out(&whole, &attest) } else { attest.clone() };
         match if off.is_empty() { Ok(whole) } else { plan_without(&off) } {
             Ok(plan) => self.judge_plan(&plan, attest, situation),
-            Err(_) => Verdict::refused(format!("it needs {}, which cannot be reached", off.join(" and "))),
+            Err(_) => Outlook::refused(format!("it needs {}, which cannot be reached", off.join(" and "))),
         }
     }
 
     /// The wizard asks for a missing input, and for the nodes of a failover.
-    fn judge_without_plan(&self, procedure: &Procedure, target: Option<&str>) -> Verdict {
+    fn judge_without_plan(&self, procedure: &Procedure, target: Option<&str>) -> Outlook {
         let mistake = target.and_then(|target| self.files.mistake_in(procedure, target));
-        let refused = mistake.map(|why| Verdict::refused(format!("{why}; `hawiz validate` shows where")));
-        refused.unwrap_or(Verdict { is_unchecked: true, ..Verdict::default() })
+        let refused = mistake.map(|why| Outlook::refused(format!("{why}; `hawiz validate` shows where")));
+        refused.unwrap_or(Outlook { is_unchecked: true, ..Outlook::default() })
     }
 
-    fn judge_settle(&mut self, situation: &Situation) -> Verdict {
+    fn judge_settle(&mut self, situation: &Situation) -> Outlook {
         let silent = situation.silent();
         for clean_up in situation.work.clean_ups.iter().filter(|clean_up| !silent.contains(&clean_up.node.as_str())) {
             if let Remedy::Run(remedy) = situation.remedy(clean_up) {
                 let first = situation.procedures_for(&clean_up.node, remedy).remove(0);
-                let verdict = self.judge(&situation.command(first, &clean_up.node), situation);
-                if verdict.refusal.is_some() {
-                    return verdict;
+                let outlook = self.judge(&situation.command(first, &clean_up.node), situation);
+                if outlook.refusal.is_some() {
+                    return outlook;
                 }
             }
         }
-        Verdict::default()
+        Outlook::default()
     }
 
-    fn judge_remainder(&mut self, direction: Direction, situation: &Situation) -> Verdict {
+    fn judge_remainder(&mut self, direction: Direction, situation: &Situation) -> Outlook {
         // A run that meets a silent node offers ways on that its dry run does not have.
         let run = situation.work.run.as_ref().filter(|_| self.seen.unreachable.is_empty());
-        let Some((whole, state)) = run.and_then(|run| run.recorded.as_deref()) else { return Verdict::default() };
+        let Some((whole, state)) = run.and_then(|run| run.recorded.as_deref()) else { return Outlook::default() };
         // `resume` continues a rollback that has begun.
         let direction = if state.undoing { Direction::RollBack } else { direction };
         let is_undo = direction == Direction::RollBack;
@@ -263,7 +229,7 @@ impl Precheck<'_, '_> {
         let found = inspect_quickly(plan, self.seen, self.nodes.client, options);
         if let Some(refusal) = self.first_refusal(plan, &found, Vec::new(), situation) {
             // A remedy would be a new run, which meets the locks of this one.
-            return Verdict::refused(Refusal { remedy: None, ..refusal });
+            return Outlook::refused(Refusal { remedy: None, ..refusal });
         }
         let forecast =
             Forecast { plan: whole, state, own_record: None, overrides: &[], is_unattended: false, clock: self.clock };
@@ -273,10 +239,10 @@ impl Precheck<'_, '_> {
         let has_source = !is_undo && whole.source().is_some_and(|source| whole.is_source(source));
         let target = whole.target.as_deref().filter(|_| has_source && !state.has_tried_promotion(whole));
         let doubt = target.and_then(|target| comparison.shrinking_since(&state.data, target)).map(|it| it.text);
-        Verdict { doubt, ..verdict_on_data(comparison.findings, situation) }
+        Outlook { doubt, ..outlook_by_data(comparison.findings, situation) }
     }
 
-    fn judge_plan(&mut self, plan: &Plan, mut attest: Vec<String>, situation: &Situation) -> Verdict {
+    fn judge_plan(&mut self, plan: &Plan, mut attest: Vec<String>, situation: &Situation) -> Outlook {
         (self.progress)(plan);
         // The run fences it, or asks for that attestation.
         attest.extend(plan.lost_node().map(String::from));
@@ -285,10 +251,15 @@ impl Precheck<'_, '_> {
         refusals::apply_attestations(plan, &mut found, &attest);
         let of_new_run = refusals::of_new_run(plan, &found, self.nodes).0;
         if let Some(refusal) = self.first_refusal(plan, &found, of_new_run, situation) {
-            return Verdict::refused(refusal);
+            return Outlook::refused(refusal);
         }
         if let Some(why) = self.failed.drill_of(plan).filter(|_| plan.lost_node().is_none()) {
-            return Verdict::refused(Refusal { override_id: Some(DRILL.into()), ..why.into() });
+            return Outlook::refused(Refusal { override_id: Some(DRILL.into()), ..why.into() });
+        }
+        if plan.source().is_some_and(|source| plan.is_source(source))
+            && let Some(why) = self.failed.repeat_lacks(plan, self.files.site(), self.nodes.client)
+        {
+            return Outlook::refused(Refusal { override_id: Some(CHECK.into()), ..why.into() });
         }
         let own_record = situation.record.as_ref().filter(|_| plan.procedure == Procedure::Activate);
         let forecast = Forecast {
@@ -299,8 +270,8 @@ impl Precheck<'_, '_> {
             is_unattended: false,
             clock: self.clock,
         };
-        let verdict = verdict_on_data(forecast.compare(&found, self.nodes).findings, situation);
-        Verdict { changes_nothing: verdict.refusal.is_none() && found.would == 0 && found.already > 0, ..verdict }
+        let outlook = outlook_by_data(forecast.compare(&found, self.nodes).findings, situation);
+        Outlook { changes_nothing: outlook.refusal.is_none() && found.would == 0 && found.already > 0, ..outlook }
     }
 
     /// `of_new_run`: these refusals come after those of the nodes, and before those of the checks.
@@ -321,7 +292,7 @@ impl Precheck<'_, '_> {
             let node = Some(&look.node).filter(|node| plan.all.contains(node)).or(plan.target.as_ref())?;
             Some(match self.files.playbook().remedy_of(&step.id)? {
                 // The other nodes must know a new one, too.
-                remedy if remedy.procedure == Procedure::Setup && plan.exclusive => crate::choices::set_up_all(),
+                remedy if remedy.procedure == Procedure::Setup && plan.exclusive => crate::advice::set_up_all(),
                 remedy => situation.command_of_remedy(remedy, node),
             })
         });
@@ -340,10 +311,10 @@ impl Situation {
     }
 }
 
-fn verdict_on_data(mut findings: Vec<Finding>, situation: &Situation) -> Verdict {
+fn outlook_by_data(mut findings: Vec<Finding>, situation: &Situation) -> Outlook {
     if let Some(at) = findings.iter().position(|finding| finding.refuses) {
         // The ways to the other nodes are candidates anyway.
-        return Verdict::refused(Refusal {
+        return Outlook::refused(Refusal {
             why: findings.remove(at).text,
             cause: None,
             remedy: None,
@@ -351,5 +322,5 @@ fn verdict_on_data(mut findings: Vec<Finding>, situation: &Situation) -> Verdict
         });
     }
     let loss = findings.into_iter().find(|finding| Some(finding.node.as_str()) == situation.node_with_newest_data());
-    Verdict { loss, ..Verdict::default() }
+    Outlook { loss, ..Outlook::default() }
 }

@@ -1,8 +1,9 @@
 //! Lists the reasons why a run of a plan would be refused now, based on an inspection of its nodes. Changes nothing.
 
-use crate::source_and_target::refuse_duplicate_nodes;
 use crate::{Nodes, reachable_nodes};
-use hawiz_core::plan::{Plan, Procedure, Reach};
+use hawiz_core::node_client::NodeClient;
+use hawiz_core::plan::{Plan, Procedure, Reach, StepKind};
+use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::{active_node, neighbours};
 use hawiz_core::suggestion::SuggestedCommand;
@@ -10,7 +11,7 @@ use hawiz_engine::inspect::{Inspection, needed_nodes, service_answer};
 
 /// The reasons why a run of this plan would refuse now.
 pub fn refusals(plan: &Plan, inspection: &Inspection) -> Vec<String> {
-    let mut refusals = inspection.refused.clone();
+    let mut refusals = without_consequences(plan, inspection);
     if plan.activates {
         for (node, status) in &inspection.proof {
             match status {
@@ -35,6 +36,25 @@ pub fn refusals(plan: &Plan, inspection: &Inspection) -> Vec<String> {
         refusals.insert(0, format!("{}; {}", refusal.why, refusal.hint));
     }
     refusals
+}
+
+/// The later checks of a node that lacks a mount may only miss the files in it.
+fn without_consequences(plan: &Plan, inspection: &Inspection) -> Vec<String> {
+    let (mut unmounted, mut all) = (Vec::new(), inspection.refused.clone());
+    all.retain(|why| {
+        let step = plan.steps().find(|step| inspection.refusing_steps.get(why) == Some(&step.instance));
+        let Some(step) = step else { return true };
+        let is_cause = !unmounted.contains(&&step.place);
+        if let StepKind::Check(check) = &step.what
+            && let [(_, look)] = &check.looks[..]
+            && look.kind.checks_mount()
+            && !look.not
+        {
+            unmounted.push(&step.place);
+        }
+        is_cause
+    });
+    all
 }
 
 /// Why a run would not begin with these nodes, whatever their checks say.
@@ -112,4 +132,11 @@ pub fn apply_attestations(plan: &Plan, inspection: &mut Inspection, attest: &[St
             statuses.for_each(|(_, status)| *status = PeerStatus::Attested);
         }
     }
+}
+
+/// Fails if two node names refer to the same machine, which would look like two active nodes.
+pub fn refuse_duplicate_nodes(nodes: &[String], fleet: &mut dyn NodeClient) -> Result<(), Fatal> {
+    let identities = fleet.greet_all(nodes).into_iter().map(|greeting| greeting.ok()?.identity);
+    let error = hawiz_engine::same_machine_error(nodes.iter().zip(identities));
+    error.map_or(Ok(()), |error| Err(Fatal::new(Exit::NotReady, error)))
 }

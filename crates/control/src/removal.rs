@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn a_member_whose_role_cannot_be_read_stays() {
         let mut it = situation("--");
-        it.cluster = vec![crate::cluster::ClusterNode { name: "c".into(), ..Default::default() }];
+        it.cluster = vec![crate::situation::ClusterNode { name: "c".into(), ..Default::default() }];
         assert_eq!(it.obstacle_to_deletion("c", false), None);
         it.cluster[0].may_serve = true;
         assert!(it.obstacle_to_deletion("c", true).is_some_and(|why| why.starts_with("cannot tell whether c serves")));

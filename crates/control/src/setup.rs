@@ -6,14 +6,10 @@
 use crate::Situation;
 use crate::certainty::Certainty;
 use crate::situation::Role;
-use hawiz_core::data::{self, Relation};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_playbook::playbook::Playbook;
-
-/// The shipped procedure that copies files of the configuration to a standby.
-pub const SYNC_FILES: &str = "sync-files";
 
 /// A change that a run may make.
 #[derive(PartialEq)]
@@ -216,63 +212,6 @@ fn owned(nodes: Vec<&str>) -> Vec<String> {
 }
 
 impl Situation {
-    pub fn only_holder(&self) -> Option<&str> {
-        if let [only] = self.holders()[..] { Some(only) } else { None }
-    }
-
-    /// Before the first activation a package may run the service on each node. Clients use the one with the address.
-    pub(crate) fn node_in_service(&self) -> Option<&str> {
-        match Vec::from_iter(self.nodes.iter().filter(|node| node.has_address))[..] {
-            [only] if self.last_active().is_none() && !self.is_replicated => Some(&only.name),
-            _ => self.only_holder().filter(|node| !self.is_newly_installed(node)),
-        }
-    }
-
-    /// The nodes that clients may use now. Until a database has its virtual IP, they use the address of a primary itself.
-    pub fn serving_nodes(&self) -> Vec<&str> {
-        match self.serving_node() {
-            None if self.is_replicated => self.holders(),
-            node => Vec::from_iter(node),
-        }
-    }
-
-    /// The node that is active, and has the address if the system moves one.
-    fn serving_node(&self) -> Option<&str> {
-        let is_used = |name: &&str| !self.moves_address || self.node(name).is_some_and(|node| node.has_address);
-        let mut holders = self.holders().into_iter().filter(is_used);
-        let last = self.last_active().filter(|last| self.holders().contains(last)).filter(is_used);
-        last.or(holders.next().filter(|_| holders.next().is_none()))
-    }
-
-    /// Whether a node has joined a site that hawiz has activated, and lacks the address of that site. Its package may have started
-    /// the service. With a copy of its own, a node could take writes even so.
-    pub(crate) fn is_newly_installed(&self, name: &str) -> bool {
-        let has_history = self.record.as_ref().and_then(|record| record.last_active()).is_some_and(|last| last != name);
-        self.node(name).is_some_and(|node| node.is_new && !node.has_address)
-            && has_history
-            && self.moves_address
-            && !self.is_replicated
-    }
-
-    /// Whether this node may have the right data, and the only primary may be a new installation: hawiz has activated no node yet,
-    /// and no address shows that clients use that primary.
-    pub fn is_rival_of_first_primary(&self, name: &str) -> bool {
-        let is_first = self.record.as_ref().is_none_or(|record| record.since.is_empty());
-        let primary = self.only_holder().and_then(|holder| self.node(holder));
-        let primary = primary.filter(|node| is_first && !(self.moves_address && node.has_address));
-        let rival = self.data_of(name).filter(|data| !data.is(data::Role::Standby));
-        let Some((primary, rival)) = primary.and_then(|node| self.data_of(&node.name)).zip(rival) else { return false };
-        match primary.position.relation_to(&rival.position) {
-            // A package makes such data on each new node.
-            Relation::Foreign => self.node(name).is_some_and(|node| !node.is_new),
-            relation => relation.lacks_writes(),
-        }
-    }
-
-    pub fn standbys(&self) -> Vec<&str> {
-        self.with_role(|role| *role == Role::Standby)
-    }
-
     /// The boot guard gives a node its service back only if the record names it.
     pub fn needs_activation(&self, active: &str) -> bool {
         self.active_node() != Some(active) || self.last_active() != Some(active)

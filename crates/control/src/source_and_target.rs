@@ -2,6 +2,8 @@
 //!
 //! The choice is based on the nodes' current state. The run verifies it again before its first change.
 
+use crate::refusals::refuse_duplicate_nodes;
+use crate::survey::open_roles::{can_choose_target, needs_target};
 use crate::{Nodes, Plans, reachable_nodes};
 use hawiz_core::data::writable_standbys;
 use hawiz_core::node_client::NodeClient;
@@ -12,32 +14,10 @@ use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::redundancy::{self, MemberState};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};
 use hawiz_engine::inspect::Inspection;
-use hawiz_playbook::planner::{FailoverRequest, candidate_nodes, known_source, known_target};
+use hawiz_playbook::planner::{FailoverRequest, candidate_nodes, known_source};
 
 fn refused(refusal: FailoverRefusal) -> Fatal {
     Fatal::new(Exit::NotReady, refusal.why).hint(refusal.hint)
-}
-
-/// Whether the plan of a failover lacks only `--to`.
-pub(crate) fn needs_target(files: &dyn Plans, roles: &FailoverRequest) -> bool {
-    known_target(files.playbook(), files.site(), roles).is_none()
-        && files.plan_with(Procedure::Failover, None, Some(roles.clone()), &[]).is_err()
-}
-
-/// Picks the first node other than the source if nothing else determines the target. Only for `check`, which changes
-/// nothing.
-pub fn take_any_target(files: &dyn Plans, roles: &mut FailoverRequest) {
-    if roles.from.is_some() && needs_target(files, roles) {
-        roles.to =
-            candidate_nodes(files.playbook(), files.site()).into_iter().find(|node| roles.from.as_ref() != Some(node));
-    }
-}
-
-/// Whether the target is still open, and the playbook has a `standby` check that can rank the candidates.
-pub(crate) fn can_choose_target(files: &dyn Plans, roles: &FailoverRequest) -> bool {
-    let mut checks = files.playbook().standby().into_iter().flatten().flat_map(|stage| &stage.steps);
-    known_target(files.playbook(), files.site(), roles).is_none()
-        && checks.any(|check| check.prefer.is_some() || check.probe)
 }
 
 /// Whether the nodes must be queried for a source or target that neither the files nor the request specify.
@@ -46,8 +26,36 @@ pub fn needs_nodes(files: &dyn Plans, roles: &FailoverRequest) -> bool {
     can_tell && (known_source(files.playbook(), files.site(), roles).is_none() || can_choose_target(files, roles))
 }
 
+/// The plan whose nodes a [`Search`] asks.
+pub fn plan_of_search(files: &dyn Plans) -> Result<Plan, Fatal> {
+    files.plan(if files.playbook().is_exclusive() { Procedure::Failover } else { Procedure::Status }, None)
+}
+
+/// Returns the roles of a failover, and why its target was chosen. Without a search, only the files and the request count.
+/// `takes_any`: the failover is only checked, so any source and target will do if there are several.
+pub fn choose(
+    files: &dyn Plans,
+    mut roles: FailoverRequest,
+    search: Option<Search>,
+    takes_any: bool,
+) -> Result<(FailoverRequest, Option<String>), Fatal> {
+    let mut reason = None;
+    match search {
+        Some(search) if files.playbook().is_exclusive() => reason = search.complete(&mut roles)?,
+        Some(search) => roles.from = search.source_in_cluster(&roles, takes_any)?,
+        None => {}
+    }
+    if takes_any && roles.from.is_some() && needs_target(files, &roles) {
+        let mut nodes = candidate_nodes(files.playbook(), files.site()).into_iter();
+        roles.to = nodes.find(|node| roles.from.as_ref() != Some(node));
+    }
+    Ok((roles, reason))
+}
+
 pub struct Search<'a, 'n> {
     pub files: &'a dyn Plans,
+    /// See [`plan_of_search`].
+    pub plan: &'a Plan,
     pub nodes: &'a mut Nodes<'n>,
     /// Inspects a plan, including its proofs. It may display which nodes it is waiting for.
     pub inspect: &'a dyn Fn(&Plan, &mut dyn NodeClient) -> Inspection,
@@ -55,11 +63,10 @@ pub struct Search<'a, 'n> {
 }
 
 impl Search<'_, '_> {
-    /// Fills in the missing source and target in `roles`. `plan` is the failover's plan without them. If a target was
-    /// chosen, returns a message that explains the choice.
-    pub fn complete(mut self, plan: &Plan, roles: &mut FailoverRequest) -> Result<Option<String>, Fatal> {
+    /// Fills in the missing source and target of an exclusive system. If a target was chosen, returns why.
+    fn complete(mut self, roles: &mut FailoverRequest) -> Result<Option<String>, Fatal> {
         if known_source(self.files.playbook(), self.files.site(), roles).is_none() {
-            roles.from = Some(self.source(plan, roles)?);
+            roles.from = Some(self.source(self.plan, roles)?);
         }
         if !can_choose_target(self.files, roles) {
             return Ok(None);
@@ -97,21 +104,17 @@ impl Search<'_, '_> {
     }
 
     /// Finds the source in a system that allows several active nodes: the unreachable node for an unplanned failover,
-    /// otherwise the node that serves clients. `plan` is the plan of `status`.
+    /// otherwise the node that serves clients.
     ///
     /// If several nodes qualify, returns `None`, or the first one with `takes_any`.
-    pub fn source_in_cluster(
-        self,
-        plan: &Plan,
-        roles: &FailoverRequest,
-        takes_any: bool,
-    ) -> Result<Option<String>, Fatal> {
+    fn source_in_cluster(self, roles: &FailoverRequest, takes_any: bool) -> Result<Option<String>, Fatal> {
+        let plan = self.plan;
         let mut seen = Inspection::default();
         let greetings = self.nodes.client.greet_all(&plan.all);
         seen.unreachable =
             greetings.into_iter().filter_map(Result::err).map(|silent| (silent.node.clone(), silent.why())).collect();
         let is_lost = roles.unplanned && !(takes_any && seen.unreachable.is_empty());
-        let mut all = crate::cluster::read(plan, &seen, self.files, self.nodes);
+        let mut all = crate::survey::cluster::read(plan, &seen, self.files, self.nodes);
         all.retain(|node| roles.to.as_ref() != Some(&node.name) && if is_lost { node.is_silent } else { node.serves });
         if all.is_empty() {
             let why = if is_lost {
@@ -193,11 +196,4 @@ pub fn can_be_left_out(plan: &Plan, attest: &[String]) -> Vec<String> {
 fn runs_on(step: &Step, node: &str) -> bool {
     let is_node = |place: &Location| matches!(place, Location::Node(n) if n == node);
     is_node(&step.place) || matches!(&step.what, StepKind::Check(c) if c.looks.iter().any(|(place, _)| is_node(place)))
-}
-
-/// Fails if two node names refer to the same machine, which would look like two active nodes.
-pub fn refuse_duplicate_nodes(nodes: &[String], fleet: &mut dyn NodeClient) -> Result<(), Fatal> {
-    let identities = fleet.greet_all(nodes).into_iter().map(|greeting| greeting.ok()?.identity);
-    let error = hawiz_engine::same_machine_error(nodes.iter().zip(identities));
-    error.map_or(Ok(()), |error| Err(Fatal::new(Exit::NotReady, error)))
 }

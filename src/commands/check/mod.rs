@@ -1,7 +1,5 @@
 //! `hawiz check`: runs the checks of a procedure and prints them as a table. Changes nothing.
 
-mod firewall;
-mod needs;
 mod readiness;
 
 use crate::cli::{FailoverArgs, GlobalArgs, InputArgs, OutputArg, WaitArgs};
@@ -22,6 +20,7 @@ use crate::ui::layout::{count, wrap_indented};
 use crate::ui::plan::status::{PlanSummary, StepStatus, step_status};
 use crate::ui::plan::{PlanFormat, render};
 use crate::ui::{Emphasis, Observations, Style};
+use hawiz_control::needs::Lacks;
 use hawiz_control::refusals::{node_refusals, of_new_run, refusals};
 use hawiz_core::escape::escape_line;
 use hawiz_core::plan::{Plan, Procedure, Step, StepKind};
@@ -116,14 +115,29 @@ fn examine(common: &GlobalArgs, system: SystemPlan, reading: Reading, is_strict:
     warnings.extend(devices.warnings(&state_dir, others, &mut fleet));
     if is_failover {
         let mut examination = Examination { files: &files, plan, inspection: &inspection, fleet: &mut fleet };
-        let found = examination.findings();
-        warnings.extend(found.warnings);
-        notes.extend(found.notes);
         problems.extend(examination.lag());
+        let mut lacks = examination.lacks();
         failed_tests::edit(&state_dir, &files, |tests| {
             tests.note_checks(plan, &inspection);
+            if let Some((lacks, target)) = lacks.as_mut().zip(plan.target.as_ref()) {
+                lacks.faults.retain(|fault| !files.site.accepts_warning(fault));
+                tests.note_lacks(target, &lacks.faults);
+            }
             if plan.lost_node().is_some() { &mut warnings } else { &mut problems }.extend(tests.drill_of(plan));
         });
+        let Lacks { faults, doubts, notes: harmless } = lacks.unwrap_or_default();
+        // The faults of a node that is refused anyway would mostly repeat the cause.
+        let surveyed = if problems.is_empty() { examination.situation(common)? } else { None };
+        if let Some(((situation, _), target)) = surveyed.as_ref().zip(plan.target.as_ref()) {
+            let readiness = situation.readiness_of(target);
+            problems.extend(readiness.faults);
+            warnings.extend(readiness.elsewhere);
+        }
+        problems.extend(faults);
+        let is_setup_tested = surveyed.is_some_and(|(_, is_tested)| is_tested);
+        warnings.extend(examination.warnings(!is_setup_tested || is_strict || style.verbose > 0));
+        warnings.extend(doubts);
+        notes.extend(harmless.into_iter().filter(|_| style.verbose > 0));
         if let Some(planned) = examination.as_planned() {
             let others = planned.refused.iter().filter(|why| !problems.contains(why));
             warnings.extend(others.map(|why| format!("a planned failover would be refused: {why}")));

@@ -2,16 +2,21 @@
 //!
 //! Invariant: only looks are sent.
 
-use super::needs;
+use crate::cli::GlobalArgs;
 use crate::load::LoadedFiles;
 use crate::runner::login_prompts::LoginPrompter;
-use crate::runner::readiness::{lock_holder, nodes};
-use hawiz_control::lag::{lag_of, lag_problem};
+use crate::runner::readiness::{inspect as inspect_plan, lock_holder, nodes};
+use crate::runner::situation::survey;
+use hawiz_control::Situation;
+use hawiz_control::needs::{self, Lacks};
 use hawiz_control::reachable_nodes;
 use hawiz_control::refusals::service_warning;
+use hawiz_control::survey::lag::{lag_of, lag_problem};
 use hawiz_core::node_client::NodeClient;
-use hawiz_core::plan::{LookAnswer, LookPurpose, OnFailure, Plan, Procedure, Step};
+use hawiz_core::plan::{LookAnswer, LookPurpose, OnFailure, Plan, Procedure, StepKind};
+use hawiz_core::problem::Fatal;
 use hawiz_core::records::event::{LookTaken, PeerStatus};
+use hawiz_core::shell::Value;
 use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_engine::inspect::{self, Inspection};
 use hawiz_nodes::secrets::environment_masker;
@@ -30,47 +35,57 @@ pub(super) struct Examination<'a> {
 }
 
 impl Examination<'_> {
-    /// What would not stop a failover, but may spoil it or the time after it.
-    pub fn findings(&mut self) -> needs::Lacks {
+    /// What the target lacks for the changes of the failover.
+    pub fn lacks(&mut self) -> Option<Lacks> {
+        let target = self.plan.target.as_ref().filter(|node| !self.inspection.unreachable.contains_key(*node))?;
+        let source = self.reachable_source();
+        Some(needs::lacking(self.plan, source.as_deref(), self.is_inactive(target), self.fleet))
+    }
+
+    /// What hawiz cannot judge. `has_setup`: includes each missing step of `setup`.
+    pub fn warnings(&mut self, has_setup: bool) -> Vec<String> {
         let mut warnings = self.of_checks();
         warnings.extend(self.of_earlier_runs());
         warnings.extend(service_warning(self.plan, self.inspection, &mut nodes(self.fleet)));
         let unfenced = self.plan.lost_node().filter(|lost| self.plan.exclusive && self.plan.fence_of(lost).is_none());
         warnings
             .extend(unfenced.map(|lost| format!("{lost} has no fence device: an operator must attest that it is off")));
-        let source = self.reachable_source();
-        let lacks = needs::lacking(self.plan, self.inspection, source.as_deref(), self.fleet);
-        warnings.extend(lacks.warnings);
-        for node in self.plan.nodes.iter().map(|node| &node.name).filter(|node| self.plan.all.contains(node)) {
+        let members = self.plan.nodes.iter().map(|node| &node.name).filter(|node| self.plan.all.contains(node));
+        for node in members.filter(|_| has_setup) {
             warnings.extend(self.of_setup(node));
         }
-        warnings.extend(self.of_effects_of_setup());
-        needs::Lacks { warnings, ..lacks }
+        warnings
     }
 
-    /// The checks of `status` whose remedy is `setup`. They test its effect, such as that of a boot guard.
-    fn of_effects_of_setup(&mut self) -> Vec<String> {
-        let mut steps =
-            self.files.playbook.procedure(Procedure::Status).into_iter().flatten().flat_map(|stage| &stage.steps);
-        let has_them = steps.any(|step| step.remedy.is_some());
-        let Some(Ok(mut status)) = has_them.then(|| self.files.make_plan(Procedure::Status, None, None)) else {
-            return Vec::new();
+    /// What `status` would find, and whether that has tested the set-up. `None` if it would wait for a source that is lost.
+    pub fn situation(&mut self, common: &GlobalArgs) -> Result<Option<(Situation, bool)>, Fatal> {
+        let playbook = &self.files.playbook;
+        let is_due = self.plan.exclusive && self.reachable_source().is_some();
+        let Some(Ok(mut status)) = is_due.then(|| self.files.make_plan(Procedure::Status, None, None)) else {
+            return Ok(None);
         };
-        // `status` itself may rely on a result that a node has stored.
-        status.env.push(("HAWIZ_ASK".into(), "anew".into()));
-        let is_wanted = |step: &Step| {
-            self.files.playbook.remedy_of(&step.id).is_some_and(|remedy| remedy.procedure == Procedure::Setup)
-        };
-        let silent = Vec::from_iter(self.inspection.unreachable.keys());
-        let looks = inspect::ask_once(
-            &status,
-            status.steps().filter(|step| is_wanted(step)),
-            &silent,
-            self.fleet,
-            environment_masker(),
-        );
-        let failed = looks.iter().filter(|look| look.answer == LookAnswer::No);
-        failed.map(|look| format!("{}: {}", look.node, look.evidence)).collect()
+        let mut tests_setup = false;
+        for step in status.stages.iter_mut().flat_map(|stage| &mut stage.steps) {
+            let is_of_setup = playbook.remedy_of(&step.id).is_some_and(|remedy| remedy.procedure == Procedure::Setup);
+            if let (true, StepKind::Check(check)) = (is_of_setup, &mut step.what) {
+                tests_setup = true;
+                // `status` itself may rely on a result that a node has stored.
+                for (_, look) in &mut check.looks {
+                    look.command.binds.push(("HAWIZ_ASK".into(), Value::from("anew").into()));
+                }
+            }
+        }
+        let surveyed = (self.files, &status, &common.system_of(&status));
+        let (situation, _) =
+            survey(surveyed, &common.state_dir()?, self.fleet, None, |client| inspect_plan(&status, client, true));
+        tests_setup &= situation.record.is_some()
+            && playbook.has_shipped(Procedure::Setup)
+            && !playbook.has_shipped(Procedure::Adopt);
+        Ok(Some((situation, tests_setup)))
+    }
+
+    fn is_inactive(&self, node: &String) -> bool {
+        self.inspection.proof.iter().any(|(name, status)| name == node && *status == PeerStatus::LookedAt)
     }
 
     fn reachable_source(&mut self) -> Option<String> {
@@ -84,7 +99,7 @@ impl Examination<'_> {
         let roles =
             FailoverRequest { from: Some(self.reachable_source()?), to: self.plan.named_target(), unplanned: false };
         let plan = self.files.make_plan(Procedure::Failover, None, Some(roles)).ok()?;
-        Some(crate::runner::readiness::inspect(&plan, self.fleet, false))
+        Some(inspect_plan(&plan, self.fleet, false))
     }
 
     /// Optional checks that are false before the first change, and checks that have printed a warning.
@@ -125,8 +140,7 @@ impl Examination<'_> {
             Ok(setup) => setup,
             Err(why) => return Some(format!("cannot tell whether {node} is set up: {why}").replace('\n', " ")),
         };
-        let is_inactive =
-            self.inspection.proof.iter().any(|(name, status)| name == node && *status == PeerStatus::LookedAt);
+        let is_inactive = self.is_inactive(node);
         let mut missing = inspect::missing_setup(&setup, !is_inactive, self.fleet, environment_masker());
         self.fill_titles(&setup, &mut missing);
         let is_certain = missing.iter().any(|look| look.answer == LookAnswer::No);
@@ -175,7 +189,7 @@ impl Examination<'_> {
                     stage.steps.retain(|step| !step.is_change() && !step.capture.is_empty());
                 }
                 plan.stages.retain(|stage| !stage.steps.is_empty());
-                crate::runner::readiness::inspect(&plan, self.fleet, false).values
+                inspect_plan(&plan, self.fleet, false).values
             });
             look.title = environment_masker().mask_all(&step.title.render_with(|key| setup.value(values, key)));
         }

@@ -4,7 +4,7 @@ use super::SiteStatus;
 use super::json::next_steps;
 use super::screen::{Screen, moment, shown_state};
 use hawiz_control::application::Placement;
-use hawiz_control::state::SystemState;
+use hawiz_control::verdict::SystemState;
 use serde_json::{Value, json};
 
 impl SiteStatus<'_> {

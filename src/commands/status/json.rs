@@ -39,7 +39,9 @@ impl SystemStatus {
             check.from.is_none() || !self.loaded.plan.exclusive || check.from.as_deref() == situation.active_node()
         };
         let last_check = self.last_check.as_ref().filter(is_current);
-        fields.insert("failover_possible".into(), json!(last_check.map(|check| check.is_ready)));
+        // What `status` sees now is newer than that check.
+        let is_ready = last_check.map(|check| check.is_ready && situation.can_take_over() != Some(false));
+        fields.insert("failover_possible".into(), json!(is_ready));
         fields.insert("failover_checked".into(), json!(last_check.map(|check| &check.at)));
         let proof = self.last_proof.as_ref();
         fields.insert("failover_proven".into(), json!(proof.map(|proof| &proof.at)));

@@ -27,8 +27,8 @@ use crate::ui::report::command_lines;
 use crate::ui::{Observations, OutputFormat, Style};
 use hawiz_control::advice::{Advice, Rank};
 use hawiz_control::application::{Placement, join, overall_advice, overall_state};
-use hawiz_control::cluster::ClusterNode;
-use hawiz_control::state::SystemState;
+use hawiz_control::situation::ClusterNode;
+use hawiz_control::verdict::SystemState;
 use hawiz_control::{Situation, reachable_nodes};
 use hawiz_core::data::NodeData;
 use hawiz_core::escape::{self, escape_line};
@@ -133,7 +133,7 @@ impl SystemStatus {
             survey((files, plan, &common.system_of(plan)), state_dir, fleet, Some(&if_lost), inspect);
         let mut members = reachable_nodes(plan, &inspection);
         members.retain(|node| plan.proof.iter().any(|proof| proof.node == *node));
-        hawiz_control::source_and_target::refuse_duplicate_nodes(&members, fleet)?;
+        hawiz_control::refusals::refuse_duplicate_nodes(&members, fleet)?;
         inquiry.examine(&mut situation, (files, state_dir), (&inspection, reading.check_deadline), fleet);
         let (last_check, mut last_proof) = (LastCheck::load(state_dir, plan), LastProof::load(state_dir, files));
         if let Some(proof) =

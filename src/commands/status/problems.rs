@@ -6,7 +6,7 @@
 use super::SystemStatus;
 use crate::runner::check_results::unexplained;
 use hawiz_control::situation::{Node, Role};
-use hawiz_control::state::SystemState;
+use hawiz_control::verdict::SystemState;
 use hawiz_core::data::LinkState;
 use hawiz_core::plan::{LookAnswer, Reach};
 use hawiz_core::records::event::LookTaken;
@@ -73,6 +73,19 @@ impl SystemStatus {
             }
         }
         self.add_work(&mut all, is_verbose);
+        for Node { name, is_guarded, .. } in &situation.nodes {
+            let text = match is_guarded {
+                Some(true) => {
+                    format!("{name} is safe to switch on: the boot guard that `setup` installs keeps it inactive")
+                }
+                Some(false) => format!(
+                    "{name} is NOT known to be safe to switch on. Without a boot guard it may start the service, so first cut \
+                     it off from the clients and the data"
+                ),
+                None => continue,
+            };
+            all.add(Some(name), text);
+        }
         for remark in &situation.remarks {
             let has_it = |node: &&Node| node.lag.as_ref().is_some_and(|lag| lag.problem.as_ref() == Some(remark));
             all.add(situation.nodes.iter().find(has_it).map(|node| node.name.as_str()), remark);
@@ -127,7 +140,8 @@ impl SystemStatus {
             let is_consequence = !is_false && situation.node(&look.node).is_some_and(is_down);
             let is_in_table =
                 situation.cluster.iter().any(|it| it.name == look.node && it.evidence.contains(&look.title));
-            if is_consequence || is_in_table || all.has(Some(&look.node), &look.evidence) {
+            let is_intended = situation.is_due_to_maintenance(&self.loaded.plan, look);
+            if is_consequence || is_intended || is_in_table || all.has(Some(&look.node), &look.evidence) {
                 continue;
             }
             let cause = if look.evidence.is_empty() { String::new() } else { format!(": {}", look.evidence) };

@@ -10,7 +10,7 @@ use crate::ui::table::{Overflow, table};
 use crate::ui::{Emphasis, Style, parse_time};
 use hawiz_control::Situation;
 use hawiz_control::advice::Advice;
-use hawiz_control::state::SystemState;
+use hawiz_control::verdict::SystemState;
 use hawiz_core::escape::{display_width, escape_line, truncate};
 use hawiz_core::plan::Reach;
 use hawiz_core::suggestion::{SuggestedCommand, if_off};
@@ -117,6 +117,7 @@ impl Screen {
 /// The state that the sign of a headline stands for.
 pub(super) fn shown_state(situation: &Situation) -> SystemState {
     match situation.state().0 {
+        SystemState::CheckFailed if situation.is_only_in_maintenance() => SystemState::StandbyMissing,
         SystemState::PartlyActive if situation.awaits_its_address() => SystemState::Unknown,
         SystemState::Unknown if situation.serves() == Some(Reach::No) => SystemState::NoService,
         state => state,
@@ -139,7 +140,8 @@ impl SystemStatus {
         let mut screen = self.head(style, Sentences::default());
         screen.begin_part();
         self.problems(style.verbose > 0).iter().for_each(|problem| screen.add_problem(problem, style));
-        screen.add_blocked(situation.planned_failover().filter(|_| situation.has_roles).as_slice());
+        let is_news = situation.has_roles && !situation.is_only_in_maintenance();
+        screen.add_blocked(situation.planned_failover().filter(|_| is_news).as_slice());
         screen.begin_part();
         // With two active nodes, what is true on both of them is the conflict.
         let has_rows = situation.state().0 == SystemState::SplitBrain;

@@ -9,7 +9,7 @@ use crate::prompt::{Answer, Prompter, Question};
 use crate::ui::Style;
 use crate::ui::layout::wrap_indented;
 use hawiz_control::Situation;
-use hawiz_control::precheck::Refusal;
+use hawiz_control::situation::Refusal;
 use hawiz_control::source_and_target::needs_nodes;
 use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::SuggestedCommand as Command;
@@ -28,7 +28,7 @@ pub(super) struct Dialogue<'a> {
 impl Dialogue<'_> {
     /// `refusal`: why the choice is blocked. The command makes its checks again, because the cause may be gone.
     pub fn arguments(&mut self, command: &Command, refusal: Option<&Refusal>) -> Result<Vec<String>, Ended> {
-        let is_doubtful = refusal.is_some() || self.situation.verdicts.get(command).is_some_and(|it| it.is_unchecked);
+        let is_doubtful = refusal.is_some() || self.situation.outlooks.get(command).is_some_and(|it| it.is_unchecked);
         let (mut command, mut more) = (command.clone(), Vec::new());
         if let Some(Refusal { why, override_id: Some(id), .. }) = refusal {
             print_wrapped(&format!("Blocked: {why}"));

@@ -1,6 +1,6 @@
 //! `hawiz` alone on a terminal: shows the situation, offers what makes sense, runs it, and looks again.
 //!
-//! Invariant: it decides nothing. [`hawiz_control::choices`] has the choices, and each one is an ordinary command.
+//! Invariant: it decides nothing. [`hawiz_control::menu`] has the choices, and each one is an ordinary command.
 //! Invariant: a choice changes nothing by itself. Its command asks first, and gets neither `--yes` nor an attestation that the
 //! operator has not typed.
 
@@ -20,7 +20,8 @@ use crate::runner::preview::terminal;
 use crate::runner::series::has_ended_well;
 use crate::runner::situation::{Inquiry, Overview};
 use crate::ui::layout::wrap_indented;
-use hawiz_control::choices::{Action, Choice, Circumstances, Offer, drill, set_up_all};
+use hawiz_control::advice::{drill, set_up_all};
+use hawiz_control::menu::{Action, Choice, Circumstances, Offer};
 use hawiz_core::plan::Procedure;
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::suggestion::{Hint, SuggestedCommand};

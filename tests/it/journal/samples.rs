@@ -501,6 +501,7 @@ pub fn times() -> Vec<Event> {
     if let Event::RunFinished { service, .. } = &mut end {
         let (took_ms, down_ms, target_ms) = (6120, 3900, Some(30_000));
         *service = Some(ServiceTime {
+            since_last_write_ms: None,
             at_most: false,
             took_ms,
             down_ms,

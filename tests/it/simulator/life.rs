@@ -9,7 +9,7 @@
 
 use super::checker::{self, Violation};
 use super::site::{Manner, Order, Site, System};
-use hawiz_control::state::SystemState;
+use hawiz_control::verdict::SystemState;
 use hawiz_core::plan::{DOWN, Reach};
 use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_model::{Behaviour, Effect, Fault, Machine, Moment};

@@ -3,8 +3,9 @@
 use super::operator::Operator;
 use super::playbook::Shape;
 use hawiz_control::advice::Advice;
+use hawiz_control::advice::clean_up::Remedy;
 use hawiz_control::application::Placement;
-use hawiz_control::clean_up::{self, Closing, Remedy};
+use hawiz_control::clean_up::{self, Closing};
 use hawiz_control::precheck::{Precheck, commands_of_advice};
 use hawiz_control::resume::{self, Continuation, Direction, RecordedRun};
 use hawiz_control::survey::{StoredRun, Survey};
@@ -498,16 +499,16 @@ impl Site {
                 return run.into_iter().for_each(|run| self.invoke(&run, &Order::Rollback, manner));
             }
             SuggestedCommand::Failover { from, to, unplanned, attest } => {
-                let mut request = FailoverRequest { from, to, unplanned };
                 let search = |_: &Plan, nodes: &mut Nodes| {
-                    let plan =
-                        self.system.plan_of(self::request(Procedure::Failover, None)).expect("no node is left out");
+                    let (files, request) = (&&*self.system, FailoverRequest { from, to, unplanned });
+                    let plan = &source_and_target::plan_of_search(files)?;
                     let inspect =
                         &|plan: &Plan, client: &mut dyn NodeClient| hawiz_engine::inspect::inspect(plan, client, true);
-                    source_and_target::Search { files: &&*self.system, nodes, inspect, attest: &attest }
-                        .complete(&plan, &mut request)
+                    let search = source_and_target::Search { files, plan, nodes, inspect, attest: &attest };
+                    source_and_target::choose(files, request, Some(search), false)
                 };
-                let (Ok(_), Some(from)) = (self.outside_a_run(search), request.from) else { return };
+                let Ok((request, _)) = self.outside_a_run(search) else { return };
+                let Some(from) = request.from else { return };
                 let answers = |node: &String| *node != from && self.model.read().machine(node).answers();
                 let Some(to) = request.to.or_else(|| self.system.shape.members().into_iter().find(answers)) else {
                     return;

@@ -1,10 +1,9 @@
 //! Candidate commands for a system that allows several active nodes. The repair and set-up procedures come from its
 //! playbook.
 
-use super::{Advice, CORRECT, Rank, ranked};
+use super::{Advice, CORRECT, ranked};
 use crate::Situation;
-use crate::choices::Circumstances;
-use crate::state::SystemState;
+use crate::verdict::SystemState;
 use hawiz_core::plan::{Procedure, Reach};
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
@@ -35,7 +34,7 @@ impl Situation {
                 all.extend(self.way_off(&node.name));
             }
             // A new site needs no repair, so one that is not known to work would only mislead.
-            let is_unchecked = |way: &Advice| self.verdicts.get(&way.command).is_some_and(|it| it.is_unchecked);
+            let is_unchecked = |way: &Advice| self.outlooks.get(&way.command).is_some_and(|it| it.is_unchecked);
             all.extend(ways.into_iter().filter(|way| !may_be_new || way.refusal().is_none() && !is_unchecked(way)));
         }
         all.extend(setup);
@@ -69,28 +68,13 @@ impl Situation {
             .min_by_key(|way| way.refusal().is_some())
     }
 
-    /// Nodes that are all silent may not exist yet.
-    pub(crate) fn next_step_of_new_site(&self, known: &Circumstances) -> Option<Advice> {
-        if !known.is_setting_up {
-            return None;
-        }
-        let step = if self.cluster.iter().all(|node| node.is_silent) {
-            let procedure = self.preparations.iter().find(|procedure| !known.has_run(procedure))?;
-            self.step_of_setup(procedure, self.command(procedure.clone(), ""))
-        } else {
-            let is_open = |step: &Advice| !known.succeeded.contains(&step.command);
-            self.steps_of_setup().into_iter().find(is_open).filter(|step| step.refusal().is_none())?
-        };
-        Some(Advice { rank: Rank::Recommended, ..step })
-    }
-
-    fn step_of_setup(&self, procedure: &Procedure, command: Command) -> Advice {
+    pub(crate) fn step_of_setup(&self, procedure: &Procedure, command: Command) -> Advice {
         let label = self.labels.get(procedure).map_or(procedure.as_str(), String::as_str);
         self.candidate(format!("{label}, if the site is new"), command).recommended_if(false)
     }
 
     /// Those that are not in effect, up to the first blocked one. A site that is down looks like a new one, so none is recommended.
-    fn steps_of_setup(&self) -> Vec<Advice> {
+    pub(crate) fn steps_of_setup(&self) -> Vec<Advice> {
         let may_be_new =
             self.serving_members().is_empty() && self.silent().is_empty() && self.serves() != Some(Reach::Yes);
         let Some(first) = self.cluster.first().filter(|_| may_be_new && self.state().0 != SystemState::Ok) else {
@@ -99,7 +83,7 @@ impl Situation {
         let mut all: Vec<Advice> = Vec::new();
         for procedure in &self.setup_order {
             let command = self.command(procedure.clone(), &first.name);
-            let is_done = self.verdicts.get(&command).is_some_and(|verdict| verdict.changes_nothing);
+            let is_done = self.outlooks.get(&command).is_some_and(|outlook| outlook.changes_nothing);
             if !is_done && all.last().is_none_or(|last| last.refusal().is_none()) {
                 all.push(self.step_of_setup(procedure, command));
             }
@@ -111,9 +95,9 @@ impl Situation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::choices::Action;
-    use crate::cluster::ClusterNode;
-    use crate::precheck::Verdict;
+    use crate::menu::{Action, Circumstances};
+    use crate::situation::ClusterNode;
+    use crate::situation::Outlook;
     use hawiz_core::plan::ServiceAnswer;
     use hawiz_playbook::playbook::Remedy;
 
@@ -154,7 +138,7 @@ mod tests {
         };
         assert_eq!(commands(&site), ["run add-server --on a", "run create --on a"]);
         let repair = site.command("add-server".into(), "a");
-        site.verdicts.insert(repair, Verdict { is_unchecked: true, ..Verdict::default() });
+        site.outlooks.insert(repair, Outlook { is_unchecked: true, ..Outlook::default() });
         assert_eq!(commands(&site), ["status", "run create --on a"]);
     }
 }

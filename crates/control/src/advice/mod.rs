@@ -1,13 +1,14 @@
 //! Advice: the commands that would improve a situation, with the recommended one first.
 //!
 //! [`rules`] holds the main decision table, and [`standby`] the table for making a node a standby. The other submodules
-//! produce the *candidate* commands for these rules. [`crate::precheck`] runs a candidate's own checks, and the list is
+//! produce the *candidate* commands for these rules. A precheck runs a candidate's own checks, and the list is
 //! then rebuilt with the result, until every candidate in it has been checked.
 //!
 //! Invariant: there is a command for every state except *ok*, and a command that its checks refuse is never
 //! recommended.
 //! Invariant: following the advice restores the service and its redundancy. The simulator tests this.
 
+pub mod clean_up;
 mod cluster;
 mod redundancy;
 #[cfg(test)]
@@ -20,8 +21,7 @@ pub(crate) mod tests;
 mod work;
 
 use crate::Situation;
-use crate::precheck::Refusal;
-use hawiz_core::plan::Procedure;
+use crate::situation::Refusal;
 use hawiz_core::suggestion::{SuggestedCommand as Command, if_off};
 
 /// The best one first.
@@ -47,8 +47,16 @@ pub(crate) fn advice(purpose: impl Into<String>, command: Command) -> Advice {
     Advice { purpose: purpose.into(), command, rank: Rank::Recommended }
 }
 
+pub fn set_up_all() -> Command {
+    Command::Other("setup all".into())
+}
+
+pub fn drill() -> Command {
+    Command::Other("drill".into())
+}
+
 pub(crate) fn prepare_failover() -> Advice {
-    advice("Prepare the failover", crate::choices::set_up_all())
+    advice("Prepare the failover", set_up_all())
 }
 
 /// `task`: what a person does meanwhile.
@@ -105,9 +113,9 @@ impl Situation {
         all
     }
 
-    /// A candidate with the verdict of its checks, if they were asked.
+    /// A candidate with the outlook of its checks, if they were asked.
     pub(crate) fn candidate(&self, purpose: impl Into<String>, command: Command) -> Advice {
-        let refusal = self.verdicts.get(&command).and_then(|verdict| verdict.refusal.clone());
+        let refusal = self.outlooks.get(&command).and_then(|outlook| outlook.refusal.clone());
         Advice { purpose: purpose.into(), command, rank: refusal.map_or(Rank::Recommended, Rank::Blocked) }
     }
 
@@ -120,13 +128,6 @@ impl Situation {
             all.insert(0, self.candidate(all[0].purpose.clone(), remedy));
         }
         all
-    }
-
-    /// A node that was kept after a split brain, or started by hand. Its boot guard would keep the service down.
-    pub(crate) fn unrecorded_active_node(&self) -> Option<&str> {
-        let has_history = self.record.as_ref().is_some_and(|record| !record.since.is_empty());
-        let is_due = has_history && !self.work.is_unfinished() && self.has_procedure(Procedure::Activate);
-        self.active_node().filter(|node| is_due && self.last_active() != Some(node))
     }
 
     /// The nodes that a run cannot prove inactive, unless the operator attests that they are off.

@@ -4,7 +4,7 @@
 
 use super::{Advice, CORRECT, Rank, advice, ranked, wait};
 use crate::Situation;
-use crate::state::SystemState::{self, *};
+use crate::verdict::SystemState::{self, *};
 use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
@@ -57,7 +57,7 @@ pub(super) const RULES: &[Rule] = {
             |it| it.is(SplitBrain),
             Situation::end_split_brain),
         rule("application apart", Only,
-            |it| it.apart.as_ref().is_some_and(|apart| !apart.advice.is_empty()),
+            |it| it.apart.as_ref().is_some_and(|apart| !apart.places.is_empty()),
             Situation::bring_together),
         rule("name of another system", Only,
             |it| it.has_conflict && it.record.is_none() && !it.is(Ok) && !it.has_work(),

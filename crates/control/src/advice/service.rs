@@ -3,7 +3,7 @@
 
 use super::{Advice, CORRECT, Rank, ranked};
 use crate::Situation;
-use crate::precheck::Verdict;
+use crate::situation::Outlook;
 use crate::situation::Role;
 use hawiz_core::data::{self, LinkState, Relation};
 use hawiz_core::plan::{Procedure, Reach};
@@ -19,18 +19,6 @@ impl Situation {
         nodes.sort_by_key(|node| self.standbys().contains(node));
         let activate = |node| self.activate(format!("Make {node} active"), node);
         ranked(nodes.into_iter().take(MAX_TARGETS).map(activate).collect(), CORRECT)
-    }
-
-    /// The node that has the service, or had it last.
-    pub(crate) fn node_with_newest_data(&self) -> Option<&str> {
-        let recorded = self.record.as_ref().and_then(|record| record.last_active());
-        let down = self.with_role(|role| matches!(role, Role::NoStandby { .. }));
-        let likely = match (&self.unknown()[..], &down[..]) {
-            ([only], _) => Some(*only),
-            ([], [only]) if self.has_successor() => Some(*only),
-            _ => None,
-        };
-        self.only_holder().or(recorded.filter(|node| self.node(node).is_some())).or(likely)
     }
 
     pub(super) fn repair_or_leave(&self, node: &str) -> Vec<Advice> {
@@ -181,16 +169,16 @@ impl Situation {
         all
     }
 
-    /// Without `--to`, a failover takes the best standby. Its verdict then says nothing about another node.
+    /// Without `--to`, a failover takes the best standby. Its outlook then says nothing about another node.
     pub(crate) fn can_fail_over_to(&self, target: &str) -> bool {
         self.names_target || self.nodes.len() <= 2 || self.best_standby.as_deref().is_none_or(|best| best == target)
     }
 
     /// Whether at most the writes of the last moments are lost.
     fn keeps_data(&self, way: &Advice, source: &str, target: &str) -> bool {
-        let verdict = self.verdicts.get(&way.command);
+        let outlook = self.outlooks.get(&way.command);
         let position = |node| self.data_of(node).map(|data| &data.position);
-        let stated = verdict.and_then(|verdict| verdict.loss.as_ref()?.relation);
+        let stated = outlook.and_then(|outlook| outlook.loss.as_ref()?.relation);
         match stated.or(position(target).zip(position(source)).map(|(kept, other)| kept.relation_to(other))) {
             Some(relation) if relation.has_all() => true,
             // Without a stated loss, the handover brings the rest.
@@ -200,9 +188,9 @@ impl Situation {
             _ => {
                 let age = |node| self.data_of(node).filter(|data| data.is(data::Role::Down))?.last_write;
                 let is_refused =
-                    |it: &Verdict| it.refusal.as_ref().is_some_and(|refusal| refusal.override_id.is_some());
+                    |it: &Outlook| it.refusal.as_ref().is_some_and(|refusal| refusal.override_id.is_some());
                 // The playbook's own comparison has refused the source, and accepted a standby or newer files.
-                let is_preferred = self.verdicts.get(&self.activate("", source).command).is_some_and(is_refused);
+                let is_preferred = self.outlooks.get(&self.activate("", source).command).is_some_and(is_refused);
                 self.has_followed(target)
                     || is_preferred
                         && (self.standbys().contains(&target)
@@ -238,11 +226,5 @@ impl Situation {
 
     pub(crate) fn planned_failover_between(&self, source: &str, target: &str) -> Advice {
         self.fail_over("Move the service", source, target, false)
-    }
-
-    /// Whether the only node that could take over is a standby that takes writes.
-    pub(crate) fn has_writable_successor(&self) -> bool {
-        let standbys = data::writable_standbys(&self.data, self.last_active());
-        standbys.len() == 1 && standbys == self.strays()
     }
 }

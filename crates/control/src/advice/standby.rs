@@ -2,9 +2,8 @@
 //!
 //! Invariant: `docs/reference/wizard.md` has the same rules in the same order.
 
-use super::{Advice, CORRECT, advice, wait};
+use super::{Advice, CORRECT, advice, set_up_all, wait};
 use crate::Situation;
-use crate::choices::set_up_all;
 use crate::situation::{FailedStart, Node, Role};
 use hawiz_core::data::LinkState;
 use hawiz_core::plan::Procedure;
@@ -101,9 +100,9 @@ impl Situation {
 
     /// Whether its checks pass, or have not been asked yet, and it would change something.
     fn can_rejoin_help(&self, node: &Node) -> bool {
-        let verdict = self.verdicts.get(&self.command(node.procedure_to_follow(), &node.name));
-        match verdict {
-            Some(verdict) => verdict.refusal.is_none() && !verdict.changes_nothing,
+        let outlook = self.outlooks.get(&self.command(node.procedure_to_follow(), &node.name));
+        match outlook {
+            Some(outlook) => outlook.refusal.is_none() && !outlook.changes_nothing,
             None => node.is_no_standby() || self.failover_needs_rejoin_of(&node.name),
         }
     }
@@ -144,7 +143,7 @@ impl Situation {
         let rejoin = self.command(Procedure::Rejoin, node);
         let failover = self.active_node().map(|active| self.planned_failover_between(active, node));
         failover.is_some_and(|way| way.refusal().is_some_and(|refusal| refusal.remedy.as_ref() == Some(&rejoin)))
-            && self.verdicts.get(&rejoin).is_none_or(|verdict| !verdict.changes_nothing)
+            && self.outlooks.get(&rejoin).is_none_or(|outlook| !outlook.changes_nothing)
     }
 
     pub(crate) fn new_copy(&self, node: &str) -> Option<Advice> {

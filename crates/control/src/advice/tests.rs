@@ -1,19 +1,20 @@
 //! The advice for each situation, as a table.
 
 use super::*;
-use crate::application::Apart;
-use crate::lag::Lag;
-use crate::precheck::Verdict;
+use crate::situation::Apart;
+use crate::situation::Lag;
+use crate::situation::Outlook;
 use crate::situation::{Alarm, FailedStart, HeldLock, Node, OwnRun, Role, WaysOn};
-use crate::state::SystemState;
+use crate::verdict::SystemState;
 use hawiz_core::data::{Finding, NodeData, Relation};
+use hawiz_core::plan::Procedure;
 use hawiz_core::plan::Reach;
 use hawiz_core::plan::{LookAnswer, ServiceAnswer};
 use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp, SystemRecord};
 use hawiz_playbook::playbook::Remedy;
 
 fn alarm(text: &str) -> Alarm {
-    Alarm { node: None, text: text.into() }
+    Alarm { text: text.into(), ..Alarm::default() }
 }
 
 /// The roles of `a` and `b` as letters, then words for the rest. The record names `a`.
@@ -77,11 +78,11 @@ pub(crate) fn situation(text: &str) -> Situation {
                 it.work.clean_ups.push(PendingCleanUp { owes: CleanUpKind::Step("s".into()), ..clean_up.clone() })
             }
             "no-move" => {
-                _ = it.verdicts.insert(Command::failover(Some("a"), None, false), Verdict::refused(String::new()))
+                _ = it.outlooks.insert(Command::failover(Some("a"), None, false), Outlook::refused(String::new()))
             }
             "shrunk" => {
                 let doubt = Some("b may have lost data".into());
-                it.verdicts.insert(Command::resume("R"), Verdict { doubt, ..Verdict::default() });
+                it.outlooks.insert(Command::resume("R"), Outlook { doubt, ..Outlook::default() });
             }
             "stopped" => it.work.stopped = Some(("R".into(), "b".into())),
             "debt" => it.work.clean_ups.push(clean_up.clone()),
@@ -102,19 +103,19 @@ pub(crate) fn situation(text: &str) -> Situation {
             }
             "diverged" => {
                 let refusal = Refusal { remedy: Some(it.command(Procedure::Clone, "b")), ..Refusal::default() };
-                it.verdicts.insert(it.command(Procedure::Rejoin, "b"), Verdict::refused(refusal));
+                it.outlooks.insert(it.command(Procedure::Rejoin, "b"), Outlook::refused(refusal));
             }
             "trial-start" => {
                 let refusal = Refusal { remedy: Some(it.command("read-position".into(), "a")), ..Refusal::default() };
-                it.verdicts.insert(Command::activate("a"), Verdict::refused(refusal));
+                it.outlooks.insert(Command::activate("a"), Outlook::refused(refusal));
             }
-            "no-start" => _ = it.verdicts.insert(Command::activate("a"), Verdict::refused(String::new())),
+            "no-start" => _ = it.outlooks.insert(Command::activate("a"), Outlook::refused(String::new())),
             "no-takeover" => {
-                _ = it.verdicts.insert(Command::failover(Some("a"), None, true), Verdict::refused(String::new()))
+                _ = it.outlooks.insert(Command::failover(Some("a"), None, true), Outlook::refused(String::new()))
             }
             "lossy" => {
                 let loss = Some(Finding { relation: Some(Relation::Behind), ..Finding::stated("a", String::new()) });
-                it.verdicts.insert(Command::failover(Some("a"), None, false), Verdict { loss, ..Verdict::default() });
+                it.outlooks.insert(Command::failover(Some("a"), None, false), Outlook { loss, ..Outlook::default() });
             }
             "repair" => it.repairs.push((Remedy { procedure: "suspend-sync".into(), inputs: Vec::new() }, "a".into())),
             "other-setup" => it.has_other_setup = true,
@@ -135,8 +136,8 @@ pub(crate) fn situation(text: &str) -> Situation {
             }
             "b-new" => it.nodes[1].is_new = true,
             "denied" => it.data.push(NodeData::read("b", "role standby\nlink denied")),
-            "no-rejoin" => _ = it.verdicts.insert(it.command(Procedure::Rejoin, "b"), Verdict::refused(String::new())),
-            "no-stop" => _ = it.verdicts.insert(Command::deactivate("a", None), Verdict::refused(String::new())),
+            "no-rejoin" => _ = it.outlooks.insert(it.command(Procedure::Rejoin, "b"), Outlook::refused(String::new())),
+            "no-stop" => _ = it.outlooks.insert(Command::deactivate("a", None), Outlook::refused(String::new())),
             "lag-problem" | "beyond-rpo" | "failed-drill" => {
                 let (problem, exceeds_rpo) = (Some(String::new()), word == "beyond-rpo");
                 it.nodes[1].lag =
@@ -144,12 +145,12 @@ pub(crate) fn situation(text: &str) -> Situation {
             }
             "needs-rejoin" => {
                 let refusal = Refusal { remedy: Some(it.command(Procedure::Rejoin, "b")), ..Refusal::default() };
-                it.verdicts.insert(Command::failover(Some("a"), None, false), Verdict::refused(refusal));
+                it.outlooks.insert(Command::failover(Some("a"), None, false), Outlook::refused(refusal));
             }
             "elsewhere" => it.work.is_moving_elsewhere = true,
             "apart" | "apart-only" => {
-                let gather = (word == "apart").then(|| advice("", Command::failover(None, Some("b"), false)));
-                it.apart = Some(Apart { text: String::new(), advice: Vec::from_iter(gather) });
+                it.apart =
+                    Some(Apart { text: String::new(), places: Vec::from_iter((word == "apart").then(|| "b".into())) });
             }
             _ => panic!("{word}"),
         }
@@ -251,25 +252,25 @@ fn a_failover_without_a_named_target_is_judged_by_the_standby_that_it_would_take
 
 #[test]
 fn the_service_leaves_a_member_whose_repair_is_refused() {
-    use crate::cluster::ClusterNode;
+    use crate::situation::ClusterNode;
     let remedy = || Some(hawiz_playbook::playbook::Remedy { procedure: "return".into(), inputs: Vec::new() });
     let member = |name: &str, serves, remedy| ClusterNode { name: name.into(), serves, remedy, ..Default::default() };
     let mut it = situation("-- check-false");
     it.cluster = vec![member("a", true, remedy()), member("b", false, None)];
     let (repair, first) = (it.command("return".into(), "a"), |it: &Situation| it.advice().remove(0).command);
     assert_eq!(first(&it), repair);
-    it.verdicts.insert(repair, Verdict::refused(String::new()));
+    it.outlooks.insert(repair, Outlook::refused(String::new()));
     assert_eq!(first(&it), Command::failover(Some("a"), None, false));
     // The service would only meet the same fault there.
     it.cluster[1].remedy = remedy();
-    it.verdicts.insert(it.command("return".into(), "b"), Verdict::refused(String::new()));
+    it.outlooks.insert(it.command("return".into(), "b"), Outlook::refused(String::new()));
     assert_eq!(first(&it), Command::Status);
 }
 
 #[test]
 fn a_fault_of_the_load_balancer_has_its_remedy() {
     let mut it = situation("-- check-false");
-    it.cluster = vec![crate::cluster::ClusterNode { name: "a".into(), serves: true, ..Default::default() }];
+    it.cluster = vec![crate::situation::ClusterNode { name: "a".into(), serves: true, ..Default::default() }];
     assert_eq!(it.advice().remove(0).command, Command::Status);
     it.remedy_of_site = Some(hawiz_playbook::playbook::Remedy { procedure: "reconfigure".into(), inputs: Vec::new() });
     assert_eq!(it.advice().remove(0).command, it.command("reconfigure".into(), "a"));

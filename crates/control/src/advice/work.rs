@@ -2,7 +2,7 @@
 
 use super::{Advice, Rank, advice, wait};
 use crate::Situation;
-use crate::precheck::Refusal;
+use crate::situation::Refusal;
 use crate::situation::{OwnRun, Role, WaysOn};
 use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::{SuggestedCommand as Command, if_off};
@@ -46,7 +46,10 @@ impl Situation {
         // A run is not undone after another system has moved. A new run would meet the locks.
         let mut all = self.finish_runs();
         all.retain(|advice| !matches!(advice.command, Command::Rollback { .. }));
-        all.extend(self.apart.iter().filter(|_| self.work.locks.is_empty()).flat_map(|apart| apart.advice.clone()));
+        let places = self.apart.iter().filter(|_| self.work.locks.is_empty()).flat_map(|apart| &apart.places);
+        let move_to =
+            |node: &String| advice(format!("Move all systems to {node}"), Command::failover(None, Some(node), false));
+        all.extend(places.map(move_to));
         all
     }
 
@@ -108,7 +111,7 @@ impl Situation {
         // `resume` only warns of a precondition that is no longer true, and would begin the outage.
         let is_refused = self.repeated_failover().is_some_and(|way| way.refusal().is_some());
         let is_refused = is_refused || self.refusal_of_repeated_rejoin().is_some() || self.has_rejoin_failed_to_start();
-        let is_doubtful = self.verdicts.get(&Command::resume(&run.id)).is_some_and(|it| it.doubt.is_some());
+        let is_doubtful = self.outlooks.get(&Command::resume(&run.id)).is_some_and(|it| it.doubt.is_some());
         let resume = self.candidate("Continue", Command::resume(&run.id)).blocked_by(self.obstacle_of(run));
         if run.ways_on != WaysOn::Both {
             return vec![resume];
@@ -169,7 +172,7 @@ impl Situation {
         let node = run.makes_standby.as_deref().filter(|_| self.active_node().is_some())?;
         let is_owed = self.work.clean_ups.iter().all(|it| it.node == node);
         let commands = [self.command(Procedure::Rejoin, node)].into_iter().chain(is_owed.then_some(Command::Settle));
-        commands.filter_map(|command| self.verdicts.get(&command)?.refusal.as_ref()).next()
+        commands.filter_map(|command| self.outlooks.get(&command)?.refusal.as_ref()).next()
     }
 
     /// Why a run cannot be continued now.

@@ -4,7 +4,7 @@
 use super::Survey;
 use crate::situation::Alarm;
 use crate::{Plans, Situation};
-use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure};
+use hawiz_core::plan::{LookAnswer, LookPurpose, Procedure, Step, StepKind};
 use hawiz_core::records::event::LookTaken;
 use hawiz_core::records::redundancy::MemberState;
 use hawiz_engine::inspect::Inspection;
@@ -14,14 +14,6 @@ use hawiz_playbook::playbook::{OnFailure, Playbook, Remedy, Step as PlaybookStep
 fn is_due_update(playbook: &Playbook, step: &PlaybookStep) -> bool {
     let names_setup = step.remedy.as_ref().is_some_and(|remedy| remedy.value == "setup");
     playbook.has_shipped(Procedure::Status) && step.alarm && step.id() != "set-up" && names_setup
-}
-
-fn alarm_of(look: &LookTaken) -> Alarm {
-    let text = match look.evidence.as_str() {
-        "" => format!("the check `{}` failed on {}", look.title, look.node),
-        evidence => evidence.into(),
-    };
-    Alarm { node: Some(look.node.clone()), text }
 }
 
 fn has_repair(step: &PlaybookStep) -> bool {
@@ -47,15 +39,38 @@ impl Survey<'_> {
             !alarms.is_empty() || situation.members.iter().any(|member| member.state == MemberState::Unknown);
     }
 
+    fn alarm_of(&self, playbook: &Playbook, look: &LookTaken) -> Alarm {
+        let text = match look.evidence.as_str() {
+            "" => format!("the check `{}` failed on {}", look.title, look.node),
+            evidence => evidence.into(),
+        };
+        Alarm { node: Some(look.node.clone()), text, is_of_setup: self.needs_setup(playbook, look) }
+    }
+
+    fn needs_setup(&self, playbook: &Playbook, look: &LookTaken) -> bool {
+        let step = self.plan.steps().find(|step| step.instance == look.step);
+        step.and_then(|step| playbook.remedy_of(&step.id)).is_some_and(|remedy| remedy.procedure == Procedure::Setup)
+    }
+
+    /// Whether `setup` gives this node a boot guard, and the guards of the other nodes show that it has run.
+    pub(super) fn is_guarded(&self, node: &str, situation: &Situation, files: &dyn Plans) -> bool {
+        let guards = |step: &Step| matches!(&step.what, StepKind::Change(change) if change.kind.guards_boot());
+        let is_left_out = |look: &LookTaken| look.does_not_apply() && self.needs_setup(files.playbook(), look);
+        situation.has_procedure(Procedure::Setup)
+            && !situation.has_other_setup
+            && !self.inspection.looks.iter().any(is_left_out)
+            && files.plan(Procedure::Setup, Some(node.into())).is_ok_and(|plan| plan.steps().any(guards))
+    }
+
     /// A false check that hawiz ships is a fault, also if it stops no run: a guard that fails, another manager, a slot that fills the
-    /// disk. It decides only the state of a system that has no other fault, whose consequence it may be.
-    pub(super) fn find_faults(&self, situation: &mut Situation, files: &dyn Plans) {
+    /// disk.
+    pub(super) fn faults(&self, files: &dyn Plans) -> Vec<Alarm> {
         let playbook = files.playbook();
         let is_optional = |step: &PlaybookStep| {
             step.on_failure == Some(OnFailure::Continue) && playbook.shipped_at(&step.name.span).is_some()
         };
-        let faults = self.false_checks(playbook, is_optional).into_iter().map(alarm_of);
-        situation.alarms.extend(faults.filter(|fault| !files.site().accepts_warning(&fault.text)));
+        let faults = self.false_checks(playbook, is_optional).into_iter().map(|look| self.alarm_of(playbook, look));
+        faults.filter(|fault| !files.site().accepts_warning(&fault.text)).collect()
     }
 
     /// The false checks of `status` among these steps of the playbook.
@@ -90,7 +105,7 @@ impl Survey<'_> {
     }
 
     pub(super) fn alarms(&self, playbook: &Playbook) -> Vec<Alarm> {
-        self.false_checks(playbook, |step| step.alarm).into_iter().map(alarm_of).collect()
+        self.false_checks(playbook, |step| step.alarm).into_iter().map(|look| self.alarm_of(playbook, look)).collect()
     }
 
     pub(super) fn repairs(&self, playbook: &Playbook) -> Vec<(Remedy, String)> {

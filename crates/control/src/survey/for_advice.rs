@@ -1,9 +1,9 @@
 //! Adds the details that the advice needs to a situation: the playbook's menu, the service logs, the best failover
 //! target, and which nodes can reach the service.
 
-use super::Survey;
+use super::{Survey, cluster, open_roles};
 use crate::situation::Role;
-use crate::{Nodes, Plans, Situation, cluster, source_and_target};
+use crate::{Nodes, Plans, Situation};
 use hawiz_core::plan::{Procedure, Reach, ServiceChecks};
 use hawiz_core::records::redundancy::choose_target;
 use hawiz_engine::inspect::service_answer;
@@ -17,8 +17,10 @@ impl Survey<'_> {
             playbook.menu.iter().map(|(name, entry)| (name.as_str().into(), entry.label.clone())).collect();
         if !plan.exclusive {
             situation.cluster = cluster::read(plan, self.inspection, files, nodes);
+            let mut findings = self.false_checks(playbook, |_| true).into_iter();
+            situation.has_findings = findings.any(|look| !situation.is_due_to_maintenance(plan, look));
             situation.remedy_of_site = cluster::remedy_of_site(plan, self.inspection, files);
-            situation.names_target = playbook.has_failover() && source_and_target::needs_target(files, &request);
+            situation.names_target = playbook.has_failover() && open_roles::needs_target(files, &request);
             let steps =
                 playbook.menu.iter().filter(|(_, entry)| entry.is_setup && situation.serving_members().is_empty());
             // The wizard's menu asks for the inputs of the others.
@@ -28,9 +30,14 @@ impl Survey<'_> {
             return;
         }
         situation.read_logs(files, nodes);
+        for at in 0..situation.nodes.len() {
+            let node = &situation.nodes[at];
+            let is_lost = node.is_silent && situation.work.clean_ups.iter().any(|it| it.is_deactivation_of(&node.name));
+            situation.nodes[at].is_guarded = is_lost.then(|| self.is_guarded(&node.name, situation, files));
+        }
         // In an application, `--to` would leave out the systems that lack that node.
-        situation.names_target = plan.all.len() > 2
-            && !(situation.system.is_some() && source_and_target::can_choose_target(files, &request));
+        situation.names_target =
+            plan.all.len() > 2 && !(situation.system.is_some() && open_roles::can_choose_target(files, &request));
         let unknown = Vec::from_iter(situation.unknown().into_iter().map(String::from));
         let best = choose_target(&situation.members, &situation.data, situation.node_with_newest_data(), &unknown);
         situation.best_standby = best.ok().map(|(node, _)| node);

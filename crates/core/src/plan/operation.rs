@@ -93,6 +93,13 @@ impl Operation {
     pub fn checks_unit(&self) -> bool {
         self.does(Verb::Asks, &[Subject::Unit]) || self.does(Verb::Denies, &[Subject::Unit])
     }
+    pub fn checks_mount(&self) -> bool {
+        self.does(Verb::Asks, &[Subject::Mount])
+    }
+    /// Keeps a unit from starting at boot beside the active node.
+    pub fn guards_boot(&self) -> bool {
+        self.does(Verb::Sets, &[Subject::BootGuard]) || self.does(Verb::Ends, &[Subject::UnitAtBoot])
+    }
     /// Checks where an address is.
     pub fn checks_address(&self) -> bool {
         self.does(Verb::Asks, &[Subject::Address, Subject::FreeAddress])

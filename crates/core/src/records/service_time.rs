@@ -34,6 +34,9 @@ pub struct ServiceTime {
     /// The checks of the service have seen the outage. Otherwise its time is an estimate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub measured: bool,
+    /// If the source was lost: the time from its last write that the target has to the end of the outage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_last_write_ms: Option<u64>,
     /// The target time (`rto` in the site file).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_ms: Option<u64>,
@@ -92,6 +95,9 @@ pub struct ServiceClock {
     ended: Vec<Span>,
     /// Since when the service is known to be down, if it was lost before the run.
     lost_at: Option<DateTime<Utc>>,
+    target: Option<String>,
+    /// The time of the newest data on the target, when the run first saw it.
+    last_write: Option<DateTime<Utc>>,
     is_unplanned: bool,
     /// A check of the service was false before the failover, so some clients may have had none for longer.
     was_impaired: bool,
@@ -157,6 +163,8 @@ impl ServiceClock {
             down_since: None,
             ended: Vec::new(),
             lost_at: None,
+            target: plan.target.clone(),
+            last_write: None,
             has_stop_failed: false,
             may_have_served: false,
             was_impaired: false,
@@ -185,6 +193,10 @@ impl ServiceClock {
                 if *answers && self.has_stop_failed {
                     self.service_is_back(ago.unwrap_or(now));
                 }
+            }
+            Event::DataCompared(comparison) if self.last_write.is_none() => {
+                let age = self.target.as_ref().and_then(|target| comparison.of(target)?.last_write);
+                self.last_write = age.map(|seconds| now - Duration::from_secs(seconds));
             }
             Event::WentUnplanned { .. } => {
                 if let Some(instead) = self.instead.take() {
@@ -356,6 +368,8 @@ impl ServiceClock {
         let down = clock.down_before() + clock.spans().1.map_or(Duration::ZERO, |since| between(since, now));
         let ms = |d: Duration| d.as_millis() as u64;
         let at_least = clock.at_least() || clock.was_impaired;
+        let end = clock.outages(now).last().map(|(_, end)| *end).filter(|_| clock.at_least());
+        let since_last_write = clock.last_write.zip(end).map(|(write, end)| between(write, end));
         (!down.is_zero() || clock.is_measured()).then(|| ServiceTime {
             took_ms: ms(between(first_change, now)),
             down_ms: ms(down),
@@ -365,6 +379,7 @@ impl ServiceClock {
                 || clock.was_reopened
                 || clock.may_have_served && !clock.is_measured() && !at_least,
             measured: clock.is_measured() && !clock.is_unseen && !clock.was_reopened,
+            since_last_write_ms: since_last_write.filter(|longest| *longest > down).map(ms),
             target_ms: clock.rto.map(ms),
         })
     }

@@ -140,7 +140,7 @@ _haproxy_serves() {
   printf '%s\n' "$_stat" | awk -F , -v b="$2" -v s="$3" '$1 != b || $2 != s || $37 == "" { next }
     $18 ~ /^UP 1\// || $18 == "UP" && $37 ~ /INI/ { print "its health check has not confirmed that yet"
       if ($24 < 20) exit 4
-      print "note: no health check has confirmed yet that " s " in " b " is up" | "cat >&2" }'
+      print "no health check has confirmed yet that " s " in " b " is up" | "cat >&2" }'
 }
 haproxy_is() {
   # WHAT SOCKET BACKEND SERVER: up, down, drained or out (in maintenance)?

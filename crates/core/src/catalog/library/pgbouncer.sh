@@ -60,7 +60,7 @@ _pgbouncer_processes() {
   [ -n "$_uid" ] ||
     { echo "no PgBouncer is found that runs with $1: there is no socket $_at, and \`ss -xlp\` shows no other" >&2
       return 126; }
-  [ "$_shares" = 0 ] || echo "note: $1 has so_reuseport, but \`ss -p\` does not show PgBouncer here;" \
+  [ "$_shares" = 0 ] || echo "$1 has so_reuseport, but \`ss -p\` does not show PgBouncer here;" \
     'other processes on its port stay as they are' >&2
   printf '%s\n' "$_uid|$_at|$1"
 }

@@ -5,12 +5,16 @@
 //! Invariant: the service is checked regardless of what the nodes report.
 
 mod checks;
+pub(crate) mod cluster;
+pub mod diagnosis;
 mod for_advice;
+pub mod lag;
+pub(crate) mod open_roles;
 mod own_run;
 
-use crate::lag::Lag;
+use crate::situation::Lag;
 use crate::situation::{Alarm, HeldLock, Node, Role, WaysOn, Work};
-use crate::state::SystemState;
+use crate::verdict::SystemState;
 use crate::{Nodes, Plans, Situation, reachable_nodes};
 use hawiz_core::node_client::{Lock, closed};
 use hawiz_core::plan::{
@@ -119,7 +123,7 @@ impl Survey<'_> {
             for other in self.plan.nodes.iter().map(|node| &node.name).filter(|name| !self.plan.all.contains(name)) {
                 let is_silent = other != "here" && nodes.client.greet(other).is_err();
                 let text = format!("{other} cannot be reached, and clients may need it");
-                situation.alarms.extend(is_silent.then_some(Alarm { node: None, text }));
+                situation.alarms.extend(is_silent.then_some(Alarm { text, ..Alarm::default() }));
             }
         }
         if let ([active], Some(last), false) =
@@ -158,8 +162,11 @@ impl Survey<'_> {
         situation.remarks.extend(conflicts.into_iter().map(|conflict| conflict.why));
         situation.remarks.extend(neighbours::left_behind(plan, &records));
         // Before the first setup, much is still missing.
-        if plan.exclusive && situation.state().0 == SystemState::Ok && situation.record.is_some() {
-            self.find_faults(&mut situation, files);
+        if plan.exclusive && situation.record.is_some() {
+            situation.faults = self.faults(files);
+            if situation.state().0 == SystemState::Ok {
+                situation.alarms.extend(situation.faults.clone());
+            }
         }
         if plan.exclusive && situation.state().0 == SystemState::Ok {
             self.find_unchecked(&mut situation, files.playbook());

@@ -3,8 +3,9 @@
 //! Invariant: a number depends only on the command and on the site's nodes and procedures, so an operator can type it
 //! from memory.
 
+use super::{Action, Choice};
 use crate::Situation;
-use crate::choices::{Action, Choice, drill, set_up_all};
+use crate::advice::{drill, set_up_all};
 use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
@@ -67,7 +68,7 @@ impl Situation {
 #[cfg(test)]
 mod tests {
     use crate::advice::tests::situation;
-    use crate::choices::{Action, Circumstances};
+    use crate::menu::{Action, Circumstances};
     use std::collections::BTreeMap;
 
     #[test]

@@ -4,7 +4,7 @@
 //! Invariant: only read-only commands are sent. They can be slow, so they run only when something has failed.
 
 use crate::situation::{FailedStart, Node, Role};
-use crate::state::SystemState;
+use crate::verdict::SystemState;
 use crate::{Nodes, Plans, Situation};
 use hawiz_core::data::{self, NodeData};
 use hawiz_core::plan::{LookAnswer, Plan, Procedure};

@@ -1,10 +1,14 @@
-//! The state of a system in one word, for `--output json` and `--exit-code-per-state`.
+//! The one verdict on a system, [`Situation::state`]. The exit code and the metrics of `status`, the wizard's headline, and the last
+//! line of `check failover` and of `setup all` follow from it.
 //!
 //! Invariant: the words and their exit codes do not change, because monitoring uses them.
 
+pub mod readiness;
+mod statements;
+
 use crate::Situation;
 use crate::situation::Role;
-use hawiz_core::plan::{LookAnswer, Reach};
+use hawiz_core::plan::{LookAnswer, Procedure, Reach};
 use hawiz_core::problem::Exit;
 use serde::Serialize;
 
@@ -102,6 +106,29 @@ impl Situation {
             Some(Reach::Local | Reach::Unknown) if exit == Exit::Ok => (SystemState::ServiceUnknown, Exit::Unknown),
             _ => (state, exit),
         }
+    }
+
+    /// Whether the wizard has nothing to recommend.
+    pub fn is_healthy(&self) -> bool {
+        let is_due = self.work.is_unfinished() || self.needs_setup() || self.unrecorded_active_node().is_some();
+        self.state().0 == SystemState::Ok && !is_due && self.cluster.iter().all(|node| node.remedy.is_none())
+    }
+
+    pub(crate) fn needs_setup(&self) -> bool {
+        let is_due = match self.record {
+            None => self.is_replicated || self.node_in_service().is_some(),
+            // The first set-up has not come to its activation. The only server that runs may be a new one.
+            Some(ref record) if self.is_replicated && record.since.is_empty() => true,
+            Some(_) => self.has_other_setup && !self.state().0.is_outage(),
+        };
+        let is_quiet = self.unknown().is_empty() && !self.work.is_unfinished() && !self.has_conflict;
+        is_due && is_quiet && self.is_exclusive() && self.has_procedure(Procedure::Setup)
+    }
+
+    /// Whether a cluster serves, and has no fault besides the nodes that an operator has taken out.
+    pub fn is_only_in_maintenance(&self) -> bool {
+        let is_served = self.state().0 < SystemState::Unknown && !self.serving_members().is_empty();
+        is_served && !self.has_findings && !self.in_maintenance().is_empty() && self.silent().is_empty()
     }
 
     fn state_of_nodes(&self) -> (SystemState, Exit) {

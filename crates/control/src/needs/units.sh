@@ -34,7 +34,7 @@ END
 }
 
 needs_arping() {
-  command -v arping >/dev/null || echo "lacks the program arping, so clients may look for the address at its old place for minutes"
+  command -v arping >/dev/null || echo "!lacks the program arping, so clients may look for the address at its old place for minutes"
 }
 
 # needs_room FOLDER...

@@ -3,188 +3,39 @@
 //! Invariant: the checks on the nodes decide the roles. The system record only adds history.
 //! Invariant: an unreachable node is never reported as down or inactive.
 
-use crate::cluster::ClusterNode;
-use crate::lag::Lag;
-use crate::precheck::Verdict;
+mod node;
+mod outlook;
+mod roles;
+mod work;
+
+pub use node::{ClusterNode, FailedStart, Lag, Node, Role};
+pub use outlook::{Outlook, Refusal};
+pub(crate) use work::way_back;
+pub use work::{HeldLock, OwnRun, WaysOn, Work};
+
 use hawiz_core::data::NodeData;
-use hawiz_core::plan::{LookAnswer, Plan, Procedure, Reach, ServiceAnswer, Step, Undo};
-use hawiz_core::records::event::Outcome;
-use hawiz_core::records::run_state::RunState;
-use hawiz_core::records::system_record::{PendingCleanUp, SystemRecord};
+use hawiz_core::plan::{LookAnswer, Procedure, Reach, ServiceAnswer};
+use hawiz_core::records::system_record::SystemRecord;
 use hawiz_core::suggestion::SuggestedCommand;
 use hawiz_playbook::playbook::Remedy;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-#[derive(Clone, Debug, Default, PartialEq)]
-pub enum Role {
-    Active,
-    /// It is the only node with a part of the service, and lacks another part.
-    PartlyActive {
-        lacks_only_addresses: bool,
-    },
-    /// It does not serve, but has something that `inactive` forbids: some of its units, or a standby that could take writes.
-    Stray {
-        follows: bool,
-    },
-    Standby,
-    /// It should be a standby. The procedure makes it one.
-    NoStandby {
-        procedure: Procedure,
-    },
-    /// In a system without standbys, or if their checks do not tell.
-    Inactive,
-    #[default]
-    Unknown,
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct Node {
-    pub name: String,
-    pub role: Role,
-    /// What the checks have shown.
-    pub evidence: String,
-    pub is_silent: bool,
-    /// No run has ever locked it.
-    pub is_new: bool,
-    pub lag: Option<Lag>,
-    /// That of the service.
-    pub has_address: bool,
-    /// An alarm is false there, or it cannot reach the service. No command removes that.
-    pub has_obstacle: bool,
-    /// The file system of its data gives errors, or is read-only. That is an obstacle too.
-    pub has_failed_storage: bool,
-    pub failed_start: Option<FailedStart>,
-    /// If its service is down: the state of the unit, and the end of its log.
-    pub log: Vec<String>,
-}
-
-/// The last start of the service has failed within the last hour, and no setting has changed since.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum FailedStart {
-    /// The log names a cause outside the data, such as a configuration file, so a new copy of the data would not help.
-    Settings,
-    Other,
-}
-
-/// What can be done with an unfinished run.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub enum WaysOn {
-    #[default]
-    Both,
-    /// Its last change cannot be undone.
-    Resume,
-    /// Its rollback has undone all that can be undone, or its lost node is back.
-    NewRun,
-}
-
-impl WaysOn {
-    /// `is_inactive`: whether a node answers, and is proven inactive.
-    pub(crate) fn of(plan: &Plan, state: &RunState, is_inactive: impl Fn(&str) -> bool) -> WaysOn {
-        let plan = plan.in_force(state.unplanned.is_some());
-        let is_on_lost_node = |step: &&str| state.steps.get(*step).is_some_and(|s| plan.lost_node() == Some(&s.node));
-        match hawiz_engine::point_of_no_return(plan, state) {
-            // The run would refuse its sign of life, or cut its power for nothing.
-            _ if plan.lost_node().is_some_and(is_inactive) => WaysOn::NewRun,
-            None if state.undoing && state.steps_to_undo().iter().all(is_on_lost_node) => WaysOn::NewRun,
-            None if way_back(plan, state).is_some() || has_replaced_data(plan, state) => WaysOn::Resume,
-            None => WaysOn::Both,
-            Some(_) if state.undoing => WaysOn::NewRun,
-            Some(_) => WaysOn::Resume,
-        }
-    }
-}
-
-/// Whether a run has rewound or replaced the data of a standby. Its rollback would end there, and restore nothing.
-fn has_replaced_data(plan: &Plan, state: &RunState) -> bool {
-    let is_final = |step: &Step| {
-        matches!(step.undo(), Some(Undo::NoReturn(_))) && state.outcome(&step.instance) == Some(&Outcome::Done)
-    };
-    matches!(plan.procedure, Procedure::Rejoin | Procedure::Clone) && !state.undoing && plan.steps().any(is_final)
-}
-
-/// The source of a system that has moved together with others. Only a failover of all leads back there.
-pub(crate) fn way_back<'p>(plan: &'p Plan, state: &RunState) -> Option<&'p str> {
-    plan.source().filter(|_| plan.is_joint() && hawiz_engine::has_moved(plan, state))
-}
-
-/// A run of this control host that can be resumed, or is in progress.
-#[derive(Clone, Debug, Default)]
-pub struct OwnRun {
-    pub id: String,
-    /// Its procedure and its target.
-    pub subject: String,
-    /// Who works on it now.
-    pub holder: Option<String>,
-    pub ways_on: WaysOn,
-    /// See [`way_back`].
-    pub way_back: Option<String>,
-    /// When it began to take the service from the active node.
-    pub gave_up_at: Option<String>,
-    /// The target, if it is a failover.
-    pub moves_to: Option<String>,
-    /// The source, if it is a planned failover.
-    pub moves_from: Option<String>,
-    /// Its rollback has begun.
-    pub is_undoing: bool,
-    /// The nodes on which an undo has failed.
-    pub failed_undos: Vec<String>,
-    pub is_setup: bool,
-    pub is_rejoin: bool,
-    /// The target, if it is a `rejoin` or a `clone`.
-    pub makes_standby: Option<String>,
-    /// See [`hawiz_engine::begun_promotion`].
-    pub has_begun_promotion: bool,
-    /// The source, if [`hawiz_engine::is_takeover_refused`].
-    pub refused_source: Option<String>,
-    /// The plan in force and what the run has done, if the checks of `resume` and `rollback` can be asked.
-    pub recorded: Option<Arc<(Plan, RunState)>>,
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct HeldLock {
-    pub node: String,
-    pub holder: String,
-    pub run: Option<String>,
-    /// It belongs to [`Work::run`].
-    pub is_own: bool,
-    /// A boot guard holds the lock only while it starts the service.
-    pub is_of_boot_guard: bool,
-}
-
-/// What runs have begun and not finished.
-#[derive(Clone, Debug, Default)]
-pub struct Work {
-    pub run: Option<OwnRun>,
-    pub locks: Vec<HeldLock>,
-    /// A run of another control host that has changed something and has stopped, and a node with its replica.
-    pub stopped: Option<(String, String)>,
-    /// By the system record, a run of another control host has begun to move the service.
-    pub is_moving_elsewhere: bool,
-    /// The active node is locked and seems to lack a part. A run that was killed has left nothing else.
-    pub is_half_done: bool,
-    pub clean_ups: Vec<PendingCleanUp>,
-}
-
-impl Work {
-    pub fn is_in_progress(&self) -> bool {
-        self.run.as_ref().is_some_and(|run| run.holder.is_some())
-    }
-    pub fn is_unfinished(&self) -> bool {
-        self.run.is_some()
-            || self.stopped.is_some()
-            || self.is_moving_elsewhere
-            || !self.locks.is_empty()
-            || !self.clean_ups.is_empty()
-    }
+/// The systems of an application are not where they need each other.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Apart {
+    pub text: String,
+    /// The nodes to which all of them could move. Empty while a node is unknown.
+    pub places: Vec<String>,
 }
 
 /// A fault that `status` has found, and that no role shows.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Alarm {
     /// `None` if the text names the node.
     pub node: Option<String>,
     pub text: String,
+    /// Its remedy is `setup`, as for a boot guard.
+    pub is_of_setup: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -209,13 +60,17 @@ pub struct Situation {
     pub best_standby: Option<String>,
     /// A suggested failover has `--to`.
     pub names_target: bool,
-    /// Empty until [`crate::precheck`] has examined the situation.
-    pub verdicts: BTreeMap<SuggestedCommand, Verdict>,
+    /// Empty until a precheck has examined the situation.
+    pub outlooks: BTreeMap<SuggestedCommand, Outlook>,
+    /// If several nodes may be active: whether the checks of a planned failover have passed.
+    pub can_cluster_fail_over: Option<bool>,
     /// What the probe says of each node that answers. Empty if all nodes have their roles.
     pub data: Vec<NodeData>,
     pub work: Work,
     pub record: Option<SystemRecord>,
     pub alarms: Vec<Alarm>,
+    /// The false checks that hawiz ships, and that stop no run. They become alarms unless another fault may explain them.
+    pub faults: Vec<Alarm>,
     /// The remedies of the false checks of `status`, each with its node. `setup` is not among them.
     pub repairs: Vec<(Remedy, String)>,
     /// A node was set up for another site file, or not at all.
@@ -247,7 +102,7 @@ pub struct Situation {
     /// Its name, if it is a system of an application.
     pub system: Option<String>,
     /// Only the survey of a whole application sets it.
-    pub apart: Option<crate::application::Apart>,
+    pub apart: Option<Apart>,
 }
 
 impl Situation {
@@ -352,7 +207,7 @@ impl Situation {
         let is_barred = self.holders().len() > 1 || !self.strays().is_empty();
         let is_known = self.with_role(|role| matches!(role, Role::Unknown | Role::Inactive)).is_empty();
         match self.nodes.iter().any(is_ready) {
-            _ if !self.is_exclusive() => Some(self.verdicts.get(&self.planned_failover()?.command)?.refusal.is_none()),
+            _ if !self.is_exclusive() => self.can_cluster_fail_over,
             _ if is_barred => Some(false),
             true => Some(true),
             false => is_known.then_some(false),

@@ -12,10 +12,10 @@ needs_kept_address() {
     if echo "$settings" | grep -qxE 'KeepConfiguration=(static|yes|true)' && echo "$settings" | grep -qxE 'IgnoreCarrierLoss=(yes|true)'; then
       return 0
     fi
-    advice="has systemd-networkd, which removes $1 at a reload or with the link. Set KeepConfiguration=static and"
+    advice="!has systemd-networkd, which removes $1 at a reload or with the link. Set KeepConfiguration=static and"
     advice="$advice IgnoreCarrierLoss=yes in /etc/systemd/network/${file##*/}.d/hawiz.conf"
   elif [ "$(nmcli -g GENERAL.STATE device show "$link" 2>/dev/null)" = '100 (connected)' ]; then
-    advice="has NetworkManager, which removes $1 with the link, unless NetworkManager.conf has ignore-carrier=$link."
+    advice="!has NetworkManager, which removes $1 with the link, unless NetworkManager.conf has ignore-carrier=$link."
     advice="$advice After \`nmcli connection up\` or \`reapply\`, run: hawiz activate"
   elif systemctl is-active networking network wicked 2>/dev/null | grep -qx active; then
     advice="~would lose $1 with \`ifdown $link\` or a restart of its network. Afterwards run: hawiz activate"

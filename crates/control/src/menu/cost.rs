@@ -3,11 +3,9 @@
 //! Invariant: the descriptions state only what is true for every playbook. The plan shows the details.
 
 use crate::Situation;
-use crate::choices::{drill, set_up_all};
-use crate::clean_up::Remedy;
+use crate::advice::{clean_up::NOTHING, drill, set_up_all};
 use crate::situation::Role;
 use hawiz_core::plan::{Procedure, Reach};
-use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
 impl Situation {
@@ -74,35 +72,6 @@ impl Situation {
         }
     }
 
-    /// Describes the first item that `settle` can finish. It begins with the deactivations.
-    pub(crate) fn effect_and_cost_of_clean_up(&self) -> (String, String) {
-        let mut clean_ups = Vec::from_iter(&self.work.clean_ups);
-        clean_ups.sort_by_key(|clean_up| clean_up.owes != CleanUpKind::Deactivation);
-        let describe = |clean_up: &PendingCleanUp| {
-            let node = &clean_up.node;
-            Some(match self.remedy(clean_up) {
-                Remedy::Run(Procedure::Activate) => (format!("keep {node}"), "No outage.".into()),
-                Remedy::Run(Procedure::Rejoin) => (format!("make {node} a standby"), self.follows(node)),
-                Remedy::Run(_) => (
-                    format!("deactivate {node}"),
-                    format!("Runs the steps that stop the service on {node}. Changes no other node."),
-                ),
-                Remedy::Close(_) => (format!("record that {node} is a standby"), "Changes only the record.".into()),
-                Remedy::Step => (
-                    "resolve an unfinished step".into(),
-                    "Repeats a check, undoes a temporary change, or records your manual fix.".into(),
-                ),
-                Remedy::Obstacle(_) => return None,
-            })
-        };
-        clean_ups.into_iter().find_map(describe).unwrap_or(("see what it needs".into(), NOTHING.into()))
-    }
-
-    fn follows(&self, node: &str) -> String {
-        let outage = if self.state().0.is_outage() { "Does not end the outage." } else { "No outage." };
-        format!("{outage} If {node} has writes that the active node lacks, they are not merged, and may be discarded.")
-    }
-
     fn cost_of_activation(&self, node: &str, attest: &[String]) -> String {
         let starts = match self.holders() == [node] {
             true if self.serves() == Some(Reach::Yes) => format!("Runs only the steps that are missing on {node}."),
@@ -154,5 +123,4 @@ impl Situation {
     }
 }
 
-const NOTHING: &str = "Changes nothing.";
 const SETUP: &str = "Changes settings on the nodes. The plan lists all changes and restarts.";

@@ -3,25 +3,25 @@
 //! Invariant: what an earlier change of the failover may bring is not missed.
 //! Invariant: a guess counts only if the source, where the service works, has the thing.
 
-use super::firewall::Admitted;
+mod firewall;
+
+use firewall::Admitted;
 use hawiz_core::catalog::Library;
 use hawiz_core::node_client::{LookCall, LookReply, NodeClient, PreparedCommand};
 use hawiz_core::plan::{Change, Location, OnFailure, Plan, Step, StepKind};
-use hawiz_core::records::event::PeerStatus;
 use hawiz_core::shell::{ShellCommand, Value, quote_text};
-use hawiz_engine::inspect::Inspection;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 const FUNCTIONS: &str = concat!(
-    include_str!("needs/units.sh"),
-    include_str!("../../../playbooks/service/web_servers.sh"),
-    include_str!("needs/servers.sh"),
-    include_str!("needs/address.sh"),
-    include_str!("needs/ports.sh"),
-    include_str!("../../../playbooks/node/firewall.sh"),
-    include_str!("needs/firewall.sh")
+    include_str!("units.sh"),
+    include_str!("../../../../playbooks/service/web_servers.sh"),
+    include_str!("servers.sh"),
+    include_str!("address.sh"),
+    include_str!("ports.sh"),
+    include_str!("../../../../playbooks/node/firewall.sh"),
+    include_str!("firewall.sh")
 );
 static DEFINITIONS: LazyLock<String> = LazyLock::new(|| Library::borrowed_by(FUNCTIONS) + FUNCTIONS);
 /// A playbook that captures this value compares the firewalls itself.
@@ -37,21 +37,18 @@ struct Asker<'a> {
 }
 
 #[derive(Default)]
-pub(super) struct Lacks {
-    pub warnings: Vec<String>,
-    /// No setting ends these, so `--strict` does not count them. The functions begin such a line with `~`.
+pub struct Lacks {
+    /// The service would not start, or clients would not reach it.
+    pub faults: Vec<String>,
+    /// hawiz cannot know whether these matter. The functions begin such a line with `!`.
+    pub doubts: Vec<String>,
+    /// No setting ends these. The functions begin such a line with `~`.
     pub notes: Vec<String>,
 }
 
 /// A sentence for each thing that the target lacks. `source`: the source of the failover, if it answers.
-pub(super) fn lacking(
-    plan: &Plan,
-    inspection: &Inspection,
-    source: Option<&str>,
-    client: &mut dyn NodeClient,
-) -> Lacks {
-    let is_reached = |node: &&String| !inspection.unreachable.contains_key(*node);
-    let Some(target) = plan.target.as_ref().filter(is_reached) else { return Lacks::default() };
+pub fn lacking(plan: &Plan, source: Option<&str>, is_inactive: bool, client: &mut dyn NodeClient) -> Lacks {
+    let Some(target) = plan.target.as_ref() else { return Lacks::default() };
     let ports = plan.service_of(Some(target)).map_or(&[][..], |checks| &checks.ports);
     let (mut asker, questions) = (Asker { plan, client, ports: ports.to_vec() }, questions(plan, target));
     // An optional unit may run on a standby too.
@@ -67,7 +64,6 @@ pub(super) fn lacking(
         let harmless = asker.lines(source, &questions);
         lines.retain(|line| !(line.starts_with('?') && harmless.contains(line)));
     }
-    let is_inactive = inspection.proof.iter().any(|(node, status)| node == target && *status == PeerStatus::LookedAt);
     // The server of a standby listens.
     let must_be_free = if is_inactive && !plan.is_replicated_failover() { asker.ports.clone() } else { Vec::new() };
     for port in must_be_free.iter().map(|port| quote_text(port)) {
@@ -79,9 +75,12 @@ pub(super) fn lacking(
         };
         lines.extend(asker.lines(target, &format!("needs_port {port} {conflicting}")));
     }
-    let mut notes: Vec<String> =
-        lines.extract_if(.., |line| line.starts_with('~')).map(|line| format!("{target} {}", &line[1..])).collect();
-    notes.dedup();
+    let [doubts, notes] = ['!', '~'].map(|mark| {
+        let marked = lines.extract_if(.., |line| line.trim_start_matches('?').starts_with(mark));
+        let mut all = Vec::from_iter(marked.map(|line| format!("{target} {}", line.trim_start_matches(['?', mark]))));
+        all.dedup();
+        all
+    });
     let mut all: Vec<String> = Vec::new();
     for sentence in lines.iter().map(|line| format!("{target} {}", line.trim_start_matches('?'))) {
         if !all.contains(&sentence) {
@@ -98,7 +97,7 @@ pub(super) fn lacking(
         let port = plan.inputs.iter().find(|(name, _)| name == "port");
         all.extend(port.and_then(|(_, port)| asker.rules(source?, target, &port.to_display())));
     }
-    Lacks { warnings: all, notes }
+    Lacks { faults: all, doubts, notes }
 }
 
 /// The calls of shell functions for the changes on the target.

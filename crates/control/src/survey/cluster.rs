@@ -3,26 +3,14 @@
 //!
 //! Invariant: only read-only commands are sent.
 
+use crate::situation::ClusterNode;
 use crate::{Nodes, Plans};
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan};
 use hawiz_core::records::event::LookTaken;
 use hawiz_engine::inspect::{Inspection, inspect_quickly};
 use hawiz_playbook::playbook::{ROLES, Remedy};
 
-#[derive(Clone, Debug, Default)]
-pub struct ClusterNode {
-    pub name: String,
-    /// The id and the title of the first stage whose checks are true.
-    pub role: Option<(String, String)>,
-    pub serves: bool,
-    /// The checks of a role that serves have no result.
-    pub may_serve: bool,
-    pub is_silent: bool,
-    /// Why it is silent or has no role.
-    pub evidence: String,
-    /// That of its first check that is not true.
-    pub remedy: Option<Remedy>,
-}
+const MAINTENANCE: &str = "roles/maintenance";
 
 /// `seen`: the inspection of `status`, which is `plan`.
 pub(crate) fn read(plan: &Plan, seen: &Inspection, files: &dyn Plans, nodes: &mut Nodes) -> Vec<ClusterNode> {
@@ -59,7 +47,15 @@ fn role_of(name: &str, seen: &Inspection, files: &dyn Plans, nodes: &mut Nodes) 
         let found = inspect_quickly(&plan, seen, nodes.client, options);
         let serves =
             declared.iter().any(|stage| stage.service && stage.ident().as_deref() == role.0.rsplit('/').next());
-        if !found.verdicts.is_empty() && found.verdicts.iter().all(|answer| *answer == LookAnswer::Yes) {
+        let is_true = !found.verdicts.is_empty() && found.verdicts.iter().all(|answer| *answer == LookAnswer::Yes);
+        // This stage only explains why a node has no role. The remedy of the earlier ones ends that.
+        if role.0 == MAINTENANCE && files.playbook().has_shipped(ROLES.into()) {
+            if is_true {
+                (node.is_in_maintenance, node.evidence) = (true, "out for maintenance".into());
+            }
+            continue;
+        }
+        if is_true {
             return Some(ClusterNode { role: Some(role), serves, may_serve: node.may_serve, ..ClusterNode::default() });
         }
         node.may_serve |= serves && !found.verdicts.is_empty() && !found.verdicts.contains(&LookAnswer::No);

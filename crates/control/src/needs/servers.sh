@@ -10,7 +10,7 @@ needs_valid_configuration() {
   case $verdict:${1##*/} in
   0:nginx) printf '%s\n' "$why" | needs_of_nginx ;;
   0:haproxy) _sv_configuration_arguments "$@" | xargs grep -rhs crt | needs_certificates crt ;;
-  3:*) echo "?cannot finish the configuration test of ${1##*/}" ;;
+  3:*) echo "?!cannot finish the configuration test of ${1##*/}" ;;
   esac
   [ "$verdict" = 1 ] || return 0
   # These addresses come with the failover.

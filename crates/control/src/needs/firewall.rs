@@ -62,7 +62,7 @@ mod tests {
     use std::process::Command;
 
     fn judged(rules: &str, translation: &str) -> Option<Admitted> {
-        let functions = include_str!("needs/firewall.sh");
+        let functions = include_str!("firewall.sh");
         let script = format!("{functions}echo '{rules}' | {translation} | judge_rules 3306 10.0.0.7 ip");
         let out = Command::new("sh").args(["-uc", &script]).output().unwrap().stdout;
         Admitted::parse(&String::from_utf8(out).unwrap().lines().map(String::from).collect::<Vec<_>>())

@@ -1,24 +1,11 @@
 //! Measures a standby's replication lag with the `standby` checks that have `lag = true`, and compares it with `rpo`.
 
+use crate::situation::Lag;
 use crate::{Nodes, Plans};
 use hawiz_core::plan::{LookAnswer, Procedure};
 use hawiz_core::records::event::LookTaken;
 use hawiz_core::time_span::time_span;
 use std::time::Duration;
-
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Lag {
-    pub text: String,
-    /// Why that is too far.
-    pub problem: Option<String>,
-    /// Why it is not known. Before `setup` a standby may lack the login for that.
-    pub doubt: Option<String>,
-    /// The problem is the time, not a check that is false.
-    pub exceeds_rpo: bool,
-    pub is_zero: bool,
-    /// The problem is a drill that has failed.
-    pub needs_drill: bool,
-}
 
 impl Lag {
     pub(crate) fn of(files: &dyn Plans, node: &str, nodes: &mut Nodes) -> Option<Lag> {

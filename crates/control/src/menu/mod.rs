@@ -5,11 +5,14 @@
 //! Invariant: a command that has failed is not recommended again until the operator has checked again, a repair has succeeded, or
 //! the conditions of its failure have changed.
 
+mod cost;
+mod numbers;
+
 use crate::Situation;
-use crate::advice::{Advice, Rank, advice, prepare_failover};
-use crate::precheck::Refusal;
+use crate::advice::{Advice, Rank, advice, drill, prepare_failover, set_up_all};
+use crate::situation::Refusal;
 use crate::situation::Role;
-use crate::state::SystemState;
+use crate::verdict::SystemState;
 use hawiz_core::plan::Procedure;
 use hawiz_core::suggestion::SuggestedCommand as Command;
 
@@ -60,6 +63,9 @@ struct Conditions {
     faulty: Vec<String>,
 }
 
+/// The shipped procedure that copies files of the configuration to a standby.
+pub const SYNC_FILES: &str = "sync-files";
+
 /// More blocked choices would push the state off the screen.
 const MAX_BLOCKED: usize = 2;
 
@@ -68,14 +74,6 @@ pub struct Offer {
     /// The repair or decision that no command can take from the operator.
     pub for_person: Option<String>,
     pub choices: Vec<Choice>,
-}
-
-pub fn set_up_all() -> Command {
-    Command::Other("setup all".into())
-}
-
-pub fn drill() -> Command {
-    Command::Other("drill".into())
 }
 
 /// A command that is tried again makes a new run, which has another id.
@@ -111,23 +109,6 @@ impl Circumstances {
 }
 
 impl Situation {
-    /// Whether the wizard has nothing to recommend.
-    pub fn is_healthy(&self) -> bool {
-        let is_due = self.work.is_unfinished() || self.needs_setup() || self.unrecorded_active_node().is_some();
-        self.state().0 == SystemState::Ok && !is_due && self.cluster.iter().all(|node| node.remedy.is_none())
-    }
-
-    pub(crate) fn needs_setup(&self) -> bool {
-        let is_due = match self.record {
-            None => self.is_replicated || self.node_in_service().is_some(),
-            // The first set-up has not come to its activation. The only server that runs may be a new one.
-            Some(ref record) if self.is_replicated && record.since.is_empty() => true,
-            Some(_) => self.has_other_setup && !self.state().0.is_outage(),
-        };
-        let is_quiet = self.unknown().is_empty() && !self.work.is_unfinished() && !self.has_conflict;
-        is_due && is_quiet && self.is_exclusive() && self.has_procedure(Procedure::Setup)
-    }
-
     /// The service runs and all nodes answer, but something between them fails.
     fn may_lack_access(&self) -> bool {
         let state = self.state().0;
@@ -206,7 +187,7 @@ impl Situation {
         if self.may_lack_access() && !choices.iter().any(|choice| choice.action == Action::Run(set_up_all())) {
             choices.push(self.choice("If a password, SSH key or access rule has changed", set_up_all()));
         }
-        if self.is_healthy() && self.has_procedure(crate::setup::SYNC_FILES.into()) && !self.may_lack_access() {
+        if self.is_healthy() && self.has_procedure(SYNC_FILES.into()) && !self.may_lack_access() {
             choices.push(self.choice("If the configuration has changed", set_up_all()));
         }
         choices.extend((!is_stuck && (!self.is_healthy() || known.lacks_slow_checks)).then(check_again));
@@ -217,7 +198,7 @@ impl Situation {
         Offer { for_person, choices }
     }
 
-    /// The commands that the wizard would offer, for [`crate::precheck`].
+    /// The commands that the wizard would offer, for their prechecks.
     pub fn commands_of_offer(&self, known: &Circumstances) -> Vec<Command> {
         let mut known = known.clone();
         known.take_note_of(self);
@@ -238,7 +219,7 @@ impl Situation {
             let at = if self.work.locks.is_empty() && self.active_node().is_some() { 0 } else { all.len() };
             let is_stuck = self.work.run.as_ref().is_some_and(|run| {
                 let resume = Command::resume(&run.id);
-                let is_refused = self.verdicts.get(&resume).is_some_and(|verdict| verdict.refusal.is_some());
+                let is_refused = self.outlooks.get(&resume).is_some_and(|outlook| outlook.refusal.is_some());
                 run.makes_standby.as_deref() == Some(node) && (is_refused || is_among(&resume, &known.failed))
             });
             all.splice(at..at, self.new_copy(node).filter(|_| is_due && (is_stuck || known.failed.contains(&rejoin))));
@@ -276,6 +257,21 @@ impl Situation {
         all
     }
 
+    /// Nodes that are all silent may not exist yet.
+    fn next_step_of_new_site(&self, known: &Circumstances) -> Option<Advice> {
+        if !known.is_setting_up {
+            return None;
+        }
+        let step = if self.cluster.iter().all(|node| node.is_silent) {
+            let procedure = self.preparations.iter().find(|procedure| !known.has_run(procedure))?;
+            self.step_of_setup(procedure, self.command(procedure.clone(), ""))
+        } else {
+            let is_open = |step: &Advice| !known.succeeded.contains(&step.command);
+            self.steps_of_setup().into_iter().find(is_open).filter(|step| step.refusal().is_none())?
+        };
+        Some(Advice { rank: Rank::Recommended, ..step })
+    }
+
     fn repair(&self, advice: Option<&Advice>, known: &Circumstances) -> String {
         let (silent, has_failed_storage) = (self.silent(), self.nodes.iter().any(|node| node.has_failed_storage));
         let is_last_failed = !known.failed.is_empty();
@@ -294,7 +290,7 @@ impl Situation {
 
     pub fn choice_of(&self, advice: &Advice) -> Choice {
         let choice = self.choice(&advice.purpose, advice.command.clone());
-        match (&advice.rank, self.verdicts.get(&advice.command).and_then(|verdict| verdict.loss.as_ref())) {
+        match (&advice.rank, self.outlooks.get(&advice.command).and_then(|outlook| outlook.loss.as_ref())) {
             (Rank::Blocked(refusal), _) => Choice {
                 label: choice.label + " (blocked)",
                 cost: refusal.why.clone(),

@@ -4,7 +4,7 @@
 
 use crate::Situation;
 use crate::situation::Role;
-use crate::state::SystemState;
+use crate::verdict::SystemState;
 use hawiz_core::plan::{DOWN, Reach, ServiceAnswer};
 use hawiz_core::terms::Terms;
 
@@ -33,6 +33,10 @@ impl Situation {
         let left_out = self.cluster.iter().filter(|node| self.has_roles && node.role.is_none());
         let left_out = Vec::from_iter(left_out.map(|node| node.name.as_str()));
         match (self.state().0, self.is_exclusive()) {
+            _ if self.is_only_in_maintenance() => match self.in_maintenance()[..] {
+                [node] => format!("{node} is out for maintenance"),
+                ref nodes => format!("{} are out for maintenance", nodes.join(" and ")),
+            },
             (SystemState::Ok, false) if !left_out.is_empty() => {
                 format!("the cluster works without {}", left_out.join(" and "))
             }
@@ -110,11 +114,6 @@ impl Situation {
                 format!("{lead}: {active} are {} active", if holders.len() == 2 { "both" } else { "all" })
             }
         }
-    }
-
-    /// Two new servers are both primaries until the first set-up has ended.
-    pub(crate) fn is_in_first_setup(&self) -> bool {
-        self.work.run.as_ref().is_some_and(|run| run.is_setup) && self.last_active().is_none()
     }
 
     /// Who has made which node active and when, by the system record. `None` if the nodes contradict it.
