@@ -96,6 +96,7 @@ def follow(trial: Trial, remedies: list[Remedy], look_again: Callable[[], Messag
     for remedy in remedies:
         before = health(trial, trial.roles, 2)
         log(f"REMEDY on {remedy.node or 'the control host'}: {remedy.command}")
+        trial.judge(rules.typed_statement(remedy, remedy.node in trial.roles and not trial.observer.is_active(remedy.node)))
         code = run_remedy(trial, remedy)
         time.sleep(TIME_FOR_HARM)
         trial.judge(rules.named_remedy(remedy, code, before, health(trial, before.following, trial.subject.patience)))

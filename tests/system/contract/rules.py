@@ -211,6 +211,23 @@ def status(code: int, is_served: bool, can_fail_over: bool) -> Iterator[Failure]
         yield Failure(4, "`status` ends with 0, and the failover does not work")
 
 
+def has_found_a_fault(test: Result) -> bool:
+    """`status` need not fail for a warning, or for nodes that the operator has named wrongly."""
+    return test.code not in (0, USAGE) and set(test.words).isdisjoint(("--strict", "--from", "--to", "--unplanned"))
+
+
+def status_after_failure(test: Result, code: int) -> Iterator[Failure]:
+    if code == 0:
+        yield Failure(4, f"`status` ends with 0 after `{test.name}` has failed", f"exit {test.code}")
+
+
+def typed_statement(remedy: Remedy, is_on_standby: bool) -> Iterator[Failure]:
+    """Only the sessions of the active node are the operator's to judge."""
+    is_about_commits = re.search("synchronous_standby_names|rpl_semi_sync|min-replicas-to-write", remedy.command)
+    if remedy.node and is_about_commits or is_on_standby and sessions_in(remedy.command):
+        yield Failure(5, f"the operator types `{remedy.kind}`, which hawiz could have run", remedy.sentence)
+
+
 def healthy_site(result: Result) -> Iterator[Failure]:
     if result.code != 0:
         yield Failure(4, f"a healthy site does not pass `{result.name}`", f"exit {result.code}")

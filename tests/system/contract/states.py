@@ -23,6 +23,8 @@ class Fault(Enum):
     PASSWORD = "password_changed"
     RAISED = "setting_raised"
     LOCKED = "locked"
+    CLIENT_UNKNOWN = "client_unknown"
+    SYNCHRONOUS = "synchronous"
     SUSPENDED = "suspended"
     RESTORED = "restored"
     RENAMED = "unit_renamed"
@@ -38,6 +40,8 @@ OF_STORAGE = (Fault.VOLUME, Fault.DAMAGED)
 OF_HARDWARE = (Fault.OFF, Fault.NO_SSH, Fault.CUT_OFF, Fault.FULL, Fault.VOLUME)
 # A change of the active node that leaves all standbys out. It counts as a fault of `standby`.
 OF_ALL_STANDBYS = (Fault.PASSWORD, Fault.RAISED)
+# The standby would not admit a client of the active node; commits need the standby.
+OF_CLIENTS = (Fault.CLIENT_UNKNOWN, Fault.SYNCHRONOUS)
 # Of the active node, each by itself.
 OF_A_GUARD = (Fault.SUSPENDED, Fault.RESTORED, Fault.OVERRIDDEN, Fault.RENAMED)
 # After a failover, `standby` is the former active node.
@@ -67,6 +71,9 @@ class State:
     @property
     def is_playable(self) -> bool:
         if self.third in OF_ALL_STANDBYS or self.third and self.standby in OF_ALL_STANDBYS:
+            return False
+        # Both are about a pair whose roles are the first ones.
+        if not set(OF_CLIENTS).isdisjoint(self.faults.values()) and (self.size > 2 or self.has_failed_over):
             return False
         # Only a backup would help.
         return sum(fault in OF_STORAGE for fault in self.faults.values()) < self.size

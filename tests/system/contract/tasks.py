@@ -18,7 +18,9 @@ def incident(trial: Trial) -> None:
     """Follows the wizard. If `status` or the dry run has promised a failover, also makes that in the same state."""
     is_served = trial.observer.is_served()
     status, dry = trial.read("status"), trial.dry_run(trial.failover())
-    if not trial.state.faults:
+    if Fault.CLIENT_UNKNOWN in trial.faults.values():
+        trial.judge(rules.status(status.code, is_served, can_fail_over=False))
+    if not trial.faults:
         trial.judge(rules.healthy_site(status))
         trial.judge(rules.healthy_site(trial.read("check", "failover", "--strict")))
     with wizard(trial.console) as menus:
@@ -182,6 +184,7 @@ def drill(trial: Trial) -> None:
     """In the sandbox, and then live. A live drill rewrites the files of the replication."""
     roles, traces = roles_of(trial, set(trial.roles), 3), traces_on_nodes(trial)
     result = trial.execute(("drill",))
+    trial.judge_status_after(result)
     within(5, lambda: traces_on_nodes(trial) == traces)
     trial.judge(rules.unchanged_site(result, traces, traces_on_nodes(trial)))
     trial.judge(rules.unchanged_site(result, roles, roles_of(trial, roles["redundancy"], trial.subject.patience)))

@@ -311,3 +311,17 @@ def test_each_known_failure_and_each_core_is_in_a_fixed_suite():
     fixed = {f"{subject}-{case}" for (subject, case), marker in all_cases().items() if marker != "search"}
     assert set(results.known_failures()) <= fixed, "add the case to cases_of_all.txt"
     assert {f"{name}-{subject.space.core()}" for name, subject in SUBJECTS.items()} <= fixed
+
+
+def test_status_fails_after_a_failed_test():
+    failed = Result(("drill",), 4)
+    assert rules.has_found_a_fault(failed) and not rules.has_found_a_fault(Result(("check", "failover", "--strict"), 4))
+    assert "after `drill` has failed" in kinds(rules.status_after_failure(failed, 0))
+    assert not kinds(rules.status_after_failure(failed, 4))
+
+
+def test_an_operator_types_no_statement_about_the_replication():
+    kill, wait = Remedy("db1", "KILL 7"), Remedy("db1", "SET GLOBAL rpl_semi_sync_master_enabled = 0")
+    assert "could have run" in kinds(rules.typed_statement(kill, is_on_standby=True))
+    assert "could have run" in kinds(rules.typed_statement(wait, is_on_standby=False))
+    assert not kinds(rules.typed_statement(kill, is_on_standby=False))

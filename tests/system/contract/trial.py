@@ -118,6 +118,12 @@ class Trial:
             return self.subject.change_password(self.roles[0])
         if fault is Fault.RAISED:
             return self.subject.raise_setting(self.roles[0])
+        if fault is Fault.CLIENT_UNKNOWN:
+            return self.subject.admit_client(self.roles[0], node)
+        if fault is Fault.SYNCHRONOUS:
+            # The standby is healthy.
+            del self.faults[node]
+            return self.subject.require_standby(self.roles[0])
         if fault is Fault.LOCKED:
             lock = self.subject.lock(node, self.roles[0])
             self.holders.add(lock.holder)
@@ -147,7 +153,13 @@ class Trial:
     def read(self, *words: str) -> Result:
         result = self.tried[words] = self.console.read(*words)
         self.try_commands_in(result)
+        if words[:2] == ("check", "failover"):
+            self.judge_status_after(result)
         return result
+
+    def judge_status_after(self, test: Result) -> None:
+        if rules.has_found_a_fault(test):
+            self.judge(rules.status_after_failure(test, self.console.read("status").code))
 
     def judge_messages(self, result: Result) -> None:
         self.judge(rules.refusal(result, self.roles))
@@ -205,6 +217,8 @@ class Trial:
             self.judge(rules.dry_run(dry, result))
         if is_failover and (is_ready or dry and dry.code == 0):
             within(5, self.observer.write)
-            self.judge(rules.ready_failover(result, self.observe()))
+            # The plan of such a failover says that commits will wait.
+            if self.state.standby is not Fault.SYNCHRONOUS or not lost_source(words):
+                self.judge(rules.ready_failover(result, self.observe()))
         self.try_commands_in(result)
         return result

@@ -8,7 +8,7 @@ import pymysql
 
 from tests.support.story import VIP, until
 from tests.system.contract.hosts import in_parallel
-from tests.system.contract.states import OF_A_GUARD, Fault, Space
+from tests.system.contract.states import OF_A_GUARD, OF_CLIENTS, Fault, Space
 from tests.system.contract.subjects.database import NEW_PASSWORD, OF_A_PRIMARY, OF_A_STANDBY, Database
 from tests.system.contract.subjects.subject import TIMEOUT, Lock, Repair
 
@@ -39,7 +39,9 @@ class MariaDB(Database):
     volume = "/var/lib/mysql"
     vital_file = "/var/lib/mysql/ibdata1"
     setting = "max_allowed_packet"
-    space = Space(of_standby=(*OF_A_STANDBY, Fault.LOCKED), of_active=(*OF_A_PRIMARY, Fault.LOCKED), of_guard=OF_A_GUARD)
+    space = Space(
+        of_standby=(*OF_A_STANDBY, Fault.LOCKED, *OF_CLIENTS), of_active=(*OF_A_PRIMARY, Fault.LOCKED), of_guard=OF_A_GUARD
+    )
     client = "mariadb"
     replication_user = "replicator"
     errors = (OSError, pymysql.MySQLError)
@@ -90,6 +92,21 @@ class MariaDB(Database):
                 self.sql(node, f"kill {holder}")
 
         return Lock(holder, release)
+
+    def admit_client(self, active: str, standby: str) -> Repair:
+        statements = "set sql_log_bin = 0; create user billing"
+        self.sql(active, statements)
+        self.open_session(standby, f"{self.client} -N --unbuffered -h {VIP} -u billing", "select connection_id();")
+        return lambda: self.send_statement(standby, statements)
+
+    def require_standby(self, active: str) -> None:
+        settings = ("rpl_semi_sync_slave_enabled = 1", "rpl_semi_sync_master_timeout = 3600000", "rpl_semi_sync_master_enabled = 1")
+        for node in sorted(self.nodes, key=lambda node: node == active):
+            lines = shlex.quote("\n".join(["[mysqld]", *settings]))
+            self.hosts.on(node, f"echo {lines} >/etc/mysql/mariadb.conf.d/60-semi.cnf")
+            statements = [f"set global {it}" for it in settings[: 3 if node == active else 2]]
+            self.sql(node, "; ".join([*statements, *["stop slave", "start slave"] * (node != active)]))
+        until(lambda: self.sql(active, "show status like 'rpl_semi_sync_master_clients'").endswith("1"), "commits wait")
 
     def fill_disk(self, node: str, write: Callable[[], object]) -> Repair:
         make_room = super().fill_disk(node, write)

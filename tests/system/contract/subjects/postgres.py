@@ -1,12 +1,15 @@
 """PostgreSQL with streaming replication."""
 
+import os
 import shlex
+import socket
+import threading
 from collections.abc import Callable
 
 import psycopg
 
-from tests.support.story import VIP
-from tests.system.contract.states import OF_A_GUARD, Fault, Space
+from tests.support.story import VIP, until
+from tests.system.contract.states import OF_A_GUARD, OF_CLIENTS, Fault, Space
 from tests.system.contract.subjects.database import NEW_PASSWORD, OF_A_PRIMARY, OF_A_STANDBY, Database
 from tests.system.contract.subjects.subject import TIMEOUT, Lock, Repair
 
@@ -19,7 +22,14 @@ def query(address: str, statement: str, database: str = "xcatdb", user: str = "x
     options = {"sslmode": "disable", "gssencmode": "disable", "connect_timeout": TIMEOUT, "keepalives_idle": 1}
     options |= {"keepalives_interval": 1, "tcp_user_timeout": TIMEOUT * 1000, "options": f"-c lock_timeout={TIMEOUT}s"}
     with psycopg.connect(host=address, dbname=database, user=user, autocommit=True, **options) as connection:
-        return {row[0] for row in connection.execute(statement)}
+        # No setting limits the wait for a synchronous standby.
+        with socket.socket(fileno=os.dup(connection.fileno())) as line:
+            timer = threading.Timer(TIMEOUT + 1, line.shutdown, [socket.SHUT_RDWR])
+            timer.start()
+            try:
+                return {row[0] for row in connection.execute(statement)}
+            finally:
+                timer.cancel()
 
 
 class Postgres(Database):
@@ -31,7 +41,9 @@ class Postgres(Database):
     volume = "/var/lib/postgresql"
     vital_file = "/var/lib/postgresql/15/main/global/pg_control"
     setting = "max_connections"
-    space = Space(of_standby=(*OF_A_STANDBY, Fault.LOCKED), of_active=(*OF_A_PRIMARY, Fault.LOCKED), of_guard=OF_A_GUARD)
+    space = Space(
+        of_standby=(*OF_A_STANDBY, Fault.LOCKED, *OF_CLIENTS), of_active=(*OF_A_PRIMARY, Fault.LOCKED), of_guard=OF_A_GUARD
+    )
     errors = (*Database.errors, psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction)
 
     def install(self) -> None:
@@ -77,6 +89,20 @@ class Postgres(Database):
             self.open_session(node, psql(), "select pg_backend_pid(); insert into written values (-2);")
         end = f"select pg_terminate_backend(pid) from pg_stat_activity where pid = {holder} and application_name = 'pg_dump'"
         return Lock(holder, lambda: self.send_statement(node, end))
+
+    def admit_client(self, active: str, standby: str) -> Repair:
+        def admit(node: str) -> None:
+            self.hosts.on(node, f"sed -i '1i host xcatdb billing 10.0.0.0/8 trust' /etc/postgresql/15/main/pg_hba.conf; {psql(RELOAD)}")
+
+        self.hosts.on(active, psql("create role billing login"))
+        admit(active)
+        self.open_session(standby, f"{psql()} -h {VIP} -U billing", "select pg_backend_pid();")
+        return lambda: admit(standby)
+
+    def require_standby(self, active: str) -> None:
+        for node in self.nodes:
+            self.hosts.on(node, psql("alter system set synchronous_standby_names = '*'", RELOAD))
+        until(lambda: self.hosts.on(active, psql("select sync_state from pg_stat_replication")) == "sync", "commits wait")
 
     def rename_unit(self, node: str) -> None:
         script = """cd /etc/postgresql/15; systemctl stop postgresql@15-main; mv main new

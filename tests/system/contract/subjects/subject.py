@@ -208,3 +208,11 @@ class Subject(ABC):
     def lock(self, node: str, active: str) -> Lock:
         """As a backup does. Another session waits for it."""
         raise NotImplementedError
+
+    def admit_client(self, active: str, standby: str) -> Repair:
+        """Only the active node admits it, and it stays connected. Returns the same change for the standby."""
+        raise NotImplementedError
+
+    def require_standby(self, active: str) -> None:
+        """On all nodes: a commit waits until a standby has it."""
+        raise NotImplementedError
