@@ -73,7 +73,8 @@ _my_blockers() {
 # _my_catch_up GTIDS: ends those sessions until the standby has applied these transactions.
 _my_catch_up() {
   while _my_end_blockers && [ "$(sql "select master_gtid_wait('$1', 1)")" != 0 ]; do
-    _my_link && [ "$link_io $link_sql" = "Yes Yes" ] || { echo "the replication on $node has stopped" >&2; return 1; }
+    _my_link || return
+    [ "$link_io $link_sql" = "Yes Yes" ] || { echo "the replication on $node has stopped" >&2; return 1; }
   done
 }
 

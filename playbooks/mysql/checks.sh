@@ -120,12 +120,14 @@ _ms_blockers() {
         where lock_status = 'PENDING' and name rlike '^thread/sql/(replica|slave)_'))" || return 126
 }
 
-# _ms_has_blockers [PAUSE]: whether there are any, also after this pause. Names them.
+# _ms_has_blockers: whether there are any. Names them.
 _ms_has_blockers() {
   _rp_is standby >/dev/null && ms_said=$(_ms_blockers) && [ -n "$ms_said" ] || return 1
-  [ $# = 0 ] || { sleep "$1"; _ms_has_blockers; return; }
   printf '%s\n' "$ms_said" | _node_name_sessions
 }
+
+# _ms_has_lasting_blockers: the same after a second. A shorter conflict ends by itself.
+_ms_has_lasting_blockers() { _ms_has_blockers >/dev/null && sleep 1 && _ms_has_blockers; }
 
 # _ms_end_blockers: ends and names those connections.
 _ms_end_blockers() {

@@ -221,7 +221,7 @@ _pg_keep_logs() {
     echo "$node has too little disk space to keep the server's former log" >&2; return 0
   fi
   (umask 077 && mkdir -p "$pg_old") && cp -a "$@" "$pg_old" && sync -f "$pg_old" || return
-  echo "the server's former log is kept in $pg_old" >&2
+  echo "note: the server's former log is kept in $pg_old" >&2
 }
 
 # _pg_remove_wal_after TIMELINE: removes the WAL of later timelines, which pg_rewind

@@ -23,7 +23,7 @@ _sv_http_status() {
 _sv_protocol() {
   local scheme code
   if grep -s . "$(_sv_http_note)"; then return 0; fi
-  command -v curl >/dev/null && _sv_is_here >/dev/null && _host_listens t "$port" || { echo -; return 0; }
+  if ! { command -v curl && _sv_is_here && _host_listens t "$port"; } >/dev/null; then echo -; return 0; fi
   for scheme in https http; do
     code=$(_sv_http_status "$scheme") || continue
     case $code in 5*) echo - ;; *) echo "$scheme" ;; esac

@@ -139,7 +139,7 @@ xcat_merged_hosts() {
     }
     END {
       for (k = 1; k <= n_order; k++) if (!(order[k] in written)) print lines[order[k]]
-      if (kept != "") print "/etc/hosts is newer than the saved state of xCAT, so it keeps its own address for" kept | "cat 1>&2"
+      if (kept != "") print "note: /etc/hosts is newer than the saved state of xCAT, so it keeps its own address for" kept | "cat 1>&2"
     }' part=1 /etc/hosts part=2 - part=3 /etc/hosts
 }
 

@@ -142,12 +142,13 @@ begin_on_b() {
   sql b "grant select, show view, trigger, event, reload, binlog monitor on *.* to repl@'10.99.%'"
 }
 
-case_semi_synchronous_commits_that_are_configured_and_off_are_named() {
+case_semi_synchronous_commits_that_are_configured_and_off_are_restored() {
   once begin_on_b
   sql b "set global rpl_semi_sync_master_enabled = 0"
-  refused 0 "is off on b, although it is configured" status
-  refused 0 "is off on b, although it is configured" run rejoin --on a --yes
-  sql b "set global rpl_semi_sync_master_enabled = 1"
+  refused 4 "is configured, but suspended on b" status
+  hz run restore-sync --on b --yes
+  is b "select @@rpl_semi_sync_master_enabled + 0" 1
+  hz status
 }
 
 case_a_standby_that_has_stopped_is_no_standby() {

@@ -77,7 +77,7 @@ case_a_backup_on_the_target_is_ended_only_after_a_typed_answer() {
     until blocker=$(sql b "select id from information_schema.processlist where state = 'User sleep'") && [ -n "$blocker" ]; do sleep 0.1; done
     put $((row += 1))
     refused 4 "failover/readers" failover --to b --yes
-    grep "session $blocker of" "$dir/refused"
+    refused 0 "session $blocker of" failover --to b --dryrun
     typed failover/readers b failover --to b --yes
     has b "$row"
     primary=b

@@ -214,6 +214,8 @@ case_a_query_that_holds_up_the_replay_is_ended_only_after_a_typed_answer() {
   [ "$(at b "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]
   typed failover/readers b failover --to b --yes
   [ "$(at b "select pg_is_in_recovery(), count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = "f|0" ]
+  primary=b
+  begin_on a
 }
 
 case_the_former_primary_takes_the_parameters_of_the_standby_and_does_not_promote_itself() {

@@ -64,9 +64,9 @@ def it_survives_the_link(hosts: Site) -> None:
 
 
 def it_is_warned_of_without_the_guard(hosts: Site, setting: str) -> None:
-    assert setting not in hosts.hawiz("check", "failover")
+    assert setting not in hosts.hawiz("check", "failover", "-v")
     hosts.on(hosts.standby, "systemctl stop 'hawiz-address-*'")
-    hosts.hawiz("check", "failover", says=setting)
+    hosts.hawiz("check", "failover", "-v", says=setting)
     hosts.hawiz("setup", "--on", hosts.standby, "--yes")
 
 

@@ -4,7 +4,8 @@ from collections.abc import Callable
 
 from tests.support.story import INITIALIZE_MYSQL, until
 from tests.system.contract.hosts import in_parallel
-from tests.system.contract.states import Fault
+from tests.system.contract.states import OF_A_GUARD, Fault, Space
+from tests.system.contract.subjects.database import OF_A_PRIMARY, OF_A_STANDBY
 from tests.system.contract.subjects.mariadb import MariaDB
 from tests.system.contract.subjects.subject import Repair
 
@@ -14,6 +15,7 @@ class MySQL(MariaDB):
     world = "replicated"
     process = "mysqld"
     needs_systemd = True
+    space = Space(of_standby=(*OF_A_STANDBY, Fault.LOCKED), of_active=(*OF_A_PRIMARY, Fault.LOCKED), of_guard=OF_A_GUARD)
     replication_user = "hawiz_replication"
 
     def initialize(self, node: str) -> None:
