@@ -217,7 +217,7 @@ fn what_a_unit_lacks_is_named(host: &Host) {
     let refused = ask("mount= folders= units=needy; ! _sv_configuration_is_valid 2>&1");
     assert!(refused.starts_with("needy would not start: ") && refused.contains("/etc/passwd"), "{refused}");
     host.on("echo 'exit 9' | install /dev/stdin /root/nginx").exits_with(0);
-    assert_eq!(ask("needs_valid_configuration /root/nginx"), "?cannot finish the configuration test of nginx");
+    assert_eq!(ask("needs_valid_configuration /root/nginx"), "?!cannot finish the configuration test of nginx");
     host.unit("needy.service", "[Unit]\nPartOf=whole.service\n[Service]\nExecStart=/usr/bin/socat TCP-LISTEN:7071 -\n");
     host.unit("whole.service", SLEEPS);
     host.on("systemctl start whole needy; until ss -Hltn 'sport = 7071' | grep -q .; do sleep 0.1; done").exits_with(0);
