@@ -2,7 +2,7 @@
 # Tells whether the application behind a web server answers. A status of 5xx counts only if `setup` has seen a better one, because the
 # default site of the server may be unused.
 
-# _sv_http_note: prints the file that has `http`, `https`, or `none` for another protocol.
+# _sv_http_note: prints the file that has the port, and `http`, `https`, or `none` for another protocol.
 _sv_http_note() { echo "/var/lib/hawiz-folders/$name.protocol"; }
 
 # _sv_has_http_note: whether `setup` has written that file.
@@ -10,6 +10,13 @@ _sv_has_http_note() {
   local file
   file=$(_sv_http_note)
   [ -s "$file" ]
+}
+
+# _sv_noted_protocol: prints that word, unless the port has changed.
+_sv_noted_protocol() {
+  local file noted scheme
+  file=$(_sv_http_note)
+  [ -s "$file" ] && read -r noted scheme <"$file" && [ "$noted" = "$port" ] && echo "$scheme"
 }
 
 # _sv_http_status SCHEME: prints the status of the service's first page on this node. Fails if there is no HTTP answer.
@@ -22,7 +29,7 @@ _sv_http_status() {
 # _sv_protocol: prints the word for that file, or `-` if this node cannot tell it. A server of another protocol is asked only once.
 _sv_protocol() {
   local scheme code
-  if grep -s . "$(_sv_http_note)"; then return 0; fi
+  if _sv_noted_protocol; then return 0; fi
   if ! { command -v curl && _sv_is_here && _host_listens t "$port"; } >/dev/null; then echo -; return 0; fi
   for scheme in https http; do
     code=$(_sv_http_status "$scheme") || continue
@@ -36,10 +43,17 @@ _sv_protocol() {
 # _sv_known_protocol LINES: prints the first word that a node has told.
 _sv_known_protocol() { _node_words "$1" | grep -m 1 .; }
 
+# _sv_note_protocol LINES
+_sv_note_protocol() {
+  local scheme
+  scheme=$(_sv_known_protocol "$1") && mkdir -p /var/lib/hawiz-folders || return
+  echo "$port $scheme" | _disk_write "$(_sv_http_note)"
+}
+
 # _sv_gives_no_new_error: fails for a status of 5xx, if `setup` has seen a better one.
 _sv_gives_no_new_error() {
-  local scheme='' code
-  { read -r scheme <"$(_sv_http_note)"; } 2>/dev/null || :
+  local scheme code
+  scheme=$(_sv_noted_protocol) || :
   case $scheme in http*) ;; *) _node_skip "no HTTP answer is on record" ;; esac
   code=$(_sv_http_status "$scheme") || _node_skip "curl gets no answer"
   case $code in 5*) echo "its first page has the HTTP status $code" >&2; return 1 ;; esac

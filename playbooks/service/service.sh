@@ -95,7 +95,7 @@ _sv_takes_connections() {
 
 # Fails if a web server at a usual port answers, but the application behind it does not. Its default site may be an unused one.
 _sv_reaches_its_application() {
-  ! _sv_has_http_note || _node_skip "the check of the service asks that"
+  case $(_sv_noted_protocol) in http*) _node_skip "the check of the service asks that" ;; esac
   case $port in 80) sv_url=http ;; 443) sv_url=https ;; *) _node_skip "$port is no port of a web server" ;; esac
   sv_url=$sv_url://${vip:-localhost}/
   case $vip in *:*) sv_url=${sv_url%%:*}://[$vip]/ ;; esac

@@ -95,6 +95,19 @@ case_a_primary_whose_acl_lets_nobody_write_gives_no_service() {
   ask "$vip" "ACL SETUSER default +@all"
 }
 
+case_a_primary_that_lacks_its_standbys_takes_writes_until_they_are_back() {
+  ask "$vip" "CONFIG SET min-replicas-to-write 3"
+  refused 4 "hawiz run suspend-sync --on $primary" status
+  typed suspend-sync/suspend "$primary" run suspend-sync --on "$primary" --yes
+  put 999940
+  sed -i 's/^min-replicas-to-write 3$/min-replicas-to-write 1/' "$dir/$primary/conf"
+  refused 4 "is configured, but suspended on $primary" status
+  hz run restore-sync --on "$primary" --yes
+  [ "$(tell "$primary" CONFIG GET min-replicas-to-write | tail -n 1)" = 1 ]
+  sed -i '/^min-replicas-to-write/d' "$dir/$primary/conf"
+  ask "$vip" "CONFIG SET min-replicas-to-write 0"
+}
+
 case_a_second_primary_keeps_its_writes_in_a_file() {
   rm -rf "$dir/c"/hawiz-kept-*
   tell c REPLICAOF NO ONE

@@ -129,6 +129,16 @@ def short_writes_and_a_dead_application_behind_a_web_server_are_named(hosts: Sit
     hosts.on(A, "systemctl stop gateway; rm -r /var/lib/php")
 
 
+def a_new_http_error_is_no_service(hosts: Site) -> None:
+    protect(hosts, "/srv/data/notes")
+    program = hosts.on(A, "systemctl show -p ExecStart notes | grep -o '/[^ ]*notes[.]py' | head -n 1")
+    hosts.on(A, f"cp {program} /root/program; sed -i 's/send_response(200)/send_response(503)/' {program}; systemctl restart notes")
+    assert hosts.status()["state"] == "no-service"
+    hosts.hawiz("status", code=4, says="HTTP status 503")
+    hosts.on(A, f"cat /root/program >{program}; systemctl restart notes")
+    hosts.hawiz("status")
+
+
 def a_full_disk_of_the_standby_shows_in_status(hosts: Site) -> None:
     hosts.on(B, "mkdir -p /var/lib/hawiz-folders/notes; mount -t tmpfs -o size=1m,nr_inodes=1 disk /var/lib/hawiz-folders/notes")
     hosts.set_inputs({"name": "notes"})
@@ -142,6 +152,7 @@ STORY = Story(
         other_settings_and_programs_are_warnings,
         data_outside_the_folders_refuses_a_planned_failover,
         a_full_disk_of_the_standby_shows_in_status,
+        a_new_http_error_is_no_service,
         short_writes_and_a_dead_application_behind_a_web_server_are_named,
         linked_files_and_named_certificates_count,
         hidden_files_modes_and_served_folders_count_but_unused_files_do_not,
