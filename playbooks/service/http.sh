@@ -19,9 +19,11 @@ _sv_noted_protocol() {
   [ -s "$file" ] && read -r noted scheme <"$file" && [ "$noted" = "$port" ] && echo "$scheme"
 }
 
-# _sv_http_status SCHEME: prints the status of the service's first page on this node. Fails if there is no HTTP answer.
+# _sv_http_status SCHEME: prints the status of the service's first page on this node. Fails as curl does if there is no HTTP answer.
+# The first `setup` comes before the virtual IP.
 _sv_http_status() {
-  local host="${vip:-$node_address}"
+  local host="$node_address"
+  if [ -n "$vip" ] && _host_has_address "$vip"; then host=$vip; fi
   case $host in *:*) host=[$host] ;; esac
   curl -q -gsk --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "$1://$host:$port/" 2>/dev/null
 }
@@ -32,12 +34,12 @@ _sv_protocol() {
   if _sv_noted_protocol; then return 0; fi
   if ! { command -v curl && _sv_is_here && _host_listens t "$port"; } >/dev/null; then echo -; return 0; fi
   for scheme in https http; do
-    code=$(_sv_http_status "$scheme") || continue
-    case $code in 5*) echo - ;; *) echo "$scheme" ;; esac
+    # With 7, it has not connected.
+    code=$(_sv_http_status "$scheme") || [ $? = 7 ] || continue
+    case $code in 000 | 5*) echo - ;; *) echo "$scheme" ;; esac
     return 0
   done
-  # The virtual IP may not be there yet.
-  if [ -z "$vip" ] || _host_has_address "$vip"; then echo none; else echo -; fi
+  echo none
 }
 
 # _sv_known_protocol LINES: prints the first word that a node has told.

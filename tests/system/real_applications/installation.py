@@ -131,6 +131,7 @@ def short_writes_and_a_dead_application_behind_a_web_server_are_named(hosts: Sit
 
 def a_new_http_error_is_no_service(hosts: Site) -> None:
     protect(hosts, "/srv/data/notes")
+    hosts.hawiz("setup", "all", "--yes")
     program = hosts.on(A, "systemctl show -p ExecStart notes | grep -o '/[^ ]*notes[.]py' | head -n 1")
     hosts.on(A, f"cp {program} /root/program; sed -i 's/send_response(200)/send_response(503)/' {program}; systemctl restart notes")
     assert hosts.status()["state"] == "no-service"
