@@ -33,17 +33,16 @@ fn the_digests_of_an_own_playbook_stay_valid_until_it_is_edited() {
 #[test]
 fn the_refusal_for_a_shipped_playbook_names_the_new_gates_and_the_command_that_renews_the_file() {
     for (folder, name, new_gate) in [
-        ("postgres", "failover", None),
-        ("postgres", "setup-server", Some("setup-server/limits")),
-        ("mariadb", "setup", Some("setup/new-password")),
+        ("postgres", "failover", "failover/readers"),
+        ("postgres", "setup-server", "setup-server/limits"),
+        ("mariadb", "setup", "setup/new-password"),
     ] {
         let (cluster, plan) = stored(&format!("released-143d372f/{folder}"), name);
         let refusal = run(&cluster, &plan);
         let new_gates = refusal.err.split_once("the file lacks these gates:").map(|(_, gates)| gates);
-        assert_eq!(new_gates.is_some(), new_gate.is_some(), "{}", refusal.err);
-        assert!(new_gates.unwrap_or_default().contains(new_gate.unwrap_or_default()), "{}", refusal.err);
-        run_suggested(&cluster, &refusal).exits_with(0).prints(new_gate.unwrap_or("renewed"));
+        assert!(new_gates.unwrap_or_default().contains(new_gate), "{}", refusal.err);
+        run_suggested(&cluster, &refusal).exits_with(0).prints(new_gate);
         // No stage is skipped because the file lacks its gate.
-        run(&cluster, &format!("{plan} --format json")).exits_with(0).prints(new_gate.unwrap_or("failover"));
+        run(&cluster, &format!("{plan} --format json")).exits_with(0).prints(new_gate);
     }
 }

@@ -21,15 +21,17 @@ def query(address: str, statement: str, database: str = "xcatdb", user: str = "x
     """Returns the first column. The lab's root file system has this database, with the table `written`."""
     options = {"sslmode": "disable", "gssencmode": "disable", "connect_timeout": TIMEOUT, "keepalives_idle": 1}
     options |= {"keepalives_interval": 1, "tcp_user_timeout": TIMEOUT * 1000, "options": f"-c lock_timeout={TIMEOUT}s"}
-    with psycopg.connect(host=address, dbname=database, user=user, autocommit=True, **options) as connection:
+    with (
+        psycopg.connect(host=address, dbname=database, user=user, autocommit=True, **options) as connection,
+        socket.socket(fileno=os.dup(connection.fileno())) as line,
+    ):
         # No setting limits the wait for a synchronous standby.
-        with socket.socket(fileno=os.dup(connection.fileno())) as line:
-            timer = threading.Timer(TIMEOUT + 1, line.shutdown, [socket.SHUT_RDWR])
-            timer.start()
-            try:
-                return {row[0] for row in connection.execute(statement)}
-            finally:
-                timer.cancel()
+        timer = threading.Timer(TIMEOUT + 1, line.shutdown, [socket.SHUT_RDWR])
+        timer.start()
+        try:
+            return {row[0] for row in connection.execute(statement)}
+        finally:
+            timer.cancel()
 
 
 class Postgres(Database):
