@@ -220,6 +220,7 @@ fn settle_is_judged_by_its_procedure_and_has_a_dry_run() {
     let cluster = TestCluster::new(&format!("{OPEN}{REPLICATED}"));
     let site = silence_b(&cluster);
     cluster.hawiz(&["activate", "--on", "a", "--attest", "b", "--yes"]).exits_with(0);
+    cluster.hawiz(&["status"]).prints("is NOT known to be safe to switch on");
     cluster.write_file("hawiz.toml", &site);
     cluster.hawiz(&["settle", "--dryrun"]).exits_with(0).prints("Follow");
     has_commands(&cluster, &["settle"], &[]);

@@ -76,7 +76,7 @@ impl SystemStatus {
         for Node { name, is_guarded, .. } in &situation.nodes {
             let text = match is_guarded {
                 Some(true) => {
-                    format!("{name} is safe to switch on: the boot guard that `setup` installs keeps it inactive")
+                    format!("{name} is safe to switch on if `setup` has run there: it then stays inactive at boot")
                 }
                 Some(false) => format!(
                     "{name} is NOT known to be safe to switch on. Without a boot guard it may start the service, so first cut \

@@ -24,6 +24,7 @@ def lose_the_active_node(hosts: Site, says: tuple[str, ...]) -> str:
 def the_active_node_is_off_and_returns(hosts: Site) -> None:
     hosts.power(hosts.active, "off")
     lost = lose_the_active_node(hosts, (*hosts.kind.loss, "Cut the power"))
+    assert f"{lost} is safe to switch on" in " ".join(hosts.attempt("status")[1].split())
     hosts.power(lost, "on")
     wizard(hosts, says=("$ hawiz settle",))
     hosts.is_healthy()
