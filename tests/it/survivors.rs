@@ -31,9 +31,9 @@ fn a_unit_that_runs_makes_the_check_one_that_does_not_apply() {
     assert_eq!(run(FILES, script), (0, "not applicable: a unit of the service runs".into()));
 }
 
-/// Its child ends once the file `saved` exists.
+/// Its child ends once the file `saved` exists, or its folder is gone.
 const SERVER: &str = r#"node=a; _node_port_holders() { [ ! -e listens ] || echo "$server port"; }; : >listens
-    sh -c 'sh -c "echo \$\$ >child; until [ -e saved ]; do sleep 0.05; done" & wait' >/dev/null 2>&1 & server=$!
+    sh -c 'sh -c "echo \$\$ >child; while [ -e child ] && [ ! -e saved ]; do sleep 0.05; done" & wait' >/dev/null 2>&1 & server=$!
     trap ': >saved' EXIT; until [ -s child ]; do sleep 0.05; done; list=$(_node_list_servers 80)"#;
 
 #[test]
