@@ -85,9 +85,18 @@ _my_login_facts() {
       'make SHOW CREATE USER and SHOW GRANTS the same on $to, with sql_log_bin = 0' from mysql.global_priv order by 2, 3;"
 }
 
-# _my_offer_to_clients: prints the limits, and a short checksum of the settings for statements and of the accounts for other hosts.
+# _my_is_filter: prints the condition that `variable_name` is that of a replication filter.
+_my_is_filter() { echo "variable_name regexp '^replicate_(wild_)?(do|ignore|rewrite)_'"; }
+
+# _my_had_filter: prints the condition that this standby has had a filter since its start. SET GLOBAL stays the origin of a removed one.
+_my_had_filter() {
+  echo "(@@read_only and exists (select 1 from information_schema.system_variables
+    where $(_my_is_filter) and global_value_origin = 'SQL' and global_value = ''))"
+}
+
+# _my_offer_to_clients: prints the limits, and a short checksum of that, of the settings for statements and of the accounts for other hosts.
 _my_offer_to_clients() {
-  sql "select @@global.max_allowed_packet, @@max_connections, bit_xor(c) % 65521 from (
+  sql "select @@global.max_allowed_packet, @@max_connections, ($(_my_had_filter) ^ bit_xor(c)) % 65521 from (
     select '%' host, crc32(concat(variable_name, variable_value)) c from information_schema.global_variables
       where variable_name regexp '$(_my_statement_settings)'
     union all select host, crc32(concat_ws(' ', user, host,
@@ -124,6 +133,7 @@ _my_capacity_facts() {
     select 'required', 'service for clients', concat(lower(variable_name), ' is ', variable_value), 'turn it off, and restart MariaDB on $node'
       from information_schema.global_variables where variable_name in ('innodb_read_only', 'innodb_force_recovery', 'skip_networking')
       and variable_value not in ('0', 'OFF');
+    select 'required', 'former filter of $node', 'may have left out rows', 'make a new copy: hawiz run clone --on $node' from dual where $(_my_had_filter);
     select 'note', 'skipped errors', concat('$node may lack rows, because slave_skip_errors is ', @@slave_skip_errors)
       from dual where @@slave_skip_errors <> 'OFF'" || return
   my_data=$(_my_path @@datadir) && my_x=$(_host_free "$my_data") || return

@@ -55,17 +55,17 @@ _my_can_restart() {
   fi
 }
 
-# _my_set_at_runtime: prints statements that repeat what somebody has changed with SET GLOBAL.
+# _my_set_at_runtime [CONDITION]: prints statements that repeat what somebody has changed with SET GLOBAL, except for these variables.
 _my_set_at_runtime() {
   _my_raw "select concat('set global ', variable_name, ' = ', if(variable_type regexp 'INT|DOUBLE', global_value, quote(global_value)), ';')
-    from information_schema.system_variables where global_value_origin = 'SQL' and read_only = 'NO' and variable_name not like 'gtid%pos'
+    from information_schema.system_variables where global_value_origin = 'SQL' and read_only = 'NO' and not (${1:-false}) and variable_name not like 'gtid%pos'
     and variable_name not in ('gtid_binlog_state', 'default_master_connection', 'sql_slave_skip_counter', 'innodb_max_dirty_pages_pct')"
 }
 
-# _my_restart BEFORE: with the new settings, or else with BEFORE as hawiz's file. A standby first applies what it has received, because its
-# source may be lost, and a start discards the relay log.
+# _my_restart BEFORE [CONDITION]: with the new settings, or else with BEFORE as hawiz's file. A standby first applies what it has received,
+# because its source may be lost, and a start discards the relay log. CONDITION: see _my_set_at_runtime.
 _my_restart() {
-  _my_link && my_again=$(_my_set_at_runtime) || return
+  _my_link && my_again=$(_my_set_at_runtime "${2-}") || return
   my_resume=
   [ "$link_io" = No ] || [ "$my_links" = 0 ] || my_resume="$(_my_use_link) start slave io_thread;"
   [ "$link_sql" != Yes ] || my_resume="$my_resume $(_my_use_link) start slave sql_thread;"

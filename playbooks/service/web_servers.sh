@@ -74,7 +74,11 @@ _sv_configuration_is_valid() {
   done
 }
 
-# _sv_web_servers_would_start: the same for `status`. It goes by the units' names, so that it starts no process for other services.
+# _sv_web_servers_would_start: the same for `status`. Other services cost it only one request to systemd.
 _sv_web_servers_would_start() {
-  case $units in *nginx* | *apache* | *httpd* | *haproxy*) service_uses=''; _sv_configuration_is_valid "${sync_files-}" ;; esac
+  service_uses=''
+  # shellcheck disable=SC2086 # Units.
+  case $(_host_units ExecStart $units) in
+    *'/nginx ;'* | *'/apachectl ;'* | *'/apache2ctl ;'* | *'/httpd ;'* | *'/haproxy ;'*) _sv_configuration_is_valid "${sync_files-}" ;;
+  esac
 }

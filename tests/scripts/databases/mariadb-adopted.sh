@@ -127,6 +127,19 @@ case_a_standby_that_had_a_filter_is_not_ready_until_it_is_cloned() {
   hz status
 }
 
+case_a_filter_that_came_and_went_between_two_checks_is_found() {
+  once adopt
+  sql b "stop all slaves; set global replicate_ignore_db = 'x'; set global replicate_ignore_db = ''; start all slaves"
+  sql b "set global long_query_time = 7"
+  refused 4 "former filter of b" status
+  refused 4 "former filter of b" failover --to b --yes
+  hz setup --on a --yes
+  printf '[gates]\n"clone/copy-the-primary-to-target" = "b"\n' >"$dir/answers.toml"
+  hz run clone --on b --yes --answers "$dir/answers.toml"
+  hz status
+  [ "$(sql b "select @@global.long_query_time = 7")" = 1 ]
+}
+
 case_tables_that_are_on_their_way_hide_no_missing_one() {
   once adopt
   sql b "stop all slaves; change master 'main' to master_delay = 1; start all slaves"

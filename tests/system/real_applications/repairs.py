@@ -116,6 +116,9 @@ def a_configuration_that_nginx_refuses_stops_a_failover_before_the_outage(hosts:
     for command in (["status"], ["failover", "--yes"], ["check", "failover"]):
         hosts.hawiz(*command, code=4, says="nginx would not start")
     hosts.on(A, "systemctl is-active nginx")
+    hosts.both("ln -s /lib/systemd/system/nginx.service /etc/systemd/system/front.service; systemctl daemon-reload")
+    hosts.hawiz("status", "--set", "units=notes,front", code=4, says="front would not start")
+    hosts.both("rm /etc/systemd/system/front.service; systemctl daemon-reload")
     hosts.on(B, "echo 'include /srv/data/notes/later;' >/etc/nginx/conf.d/shop.conf")
     hosts.hawiz("check", "failover")
     hosts.on(A, "echo 'server { listen 8443; }' >/etc/nginx/conf.d/shop.conf; systemctl restart nginx")
@@ -128,6 +131,15 @@ def a_configuration_that_nginx_refuses_stops_a_failover_before_the_outage(hosts:
     hosts.site.write_text(plain)
     hosts.both("rm -f /etc/nginx/conf.d/shop.conf; systemctl stop nginx")
     hosts.hawiz("setup", "all", "--yes")
+
+
+def a_program_that_its_user_cannot_read_stops_a_failover_before_the_outage(hosts: Site) -> None:
+    program = "/usr/local/bin/notes.py"
+    hosts.on(B, f"cp -p {program} /root/saved; chmod 600 {program}")
+    for command in (["check", "failover"], ["failover", "--yes"], ["status"]):
+        hosts.hawiz(*command, code=4, says=f"does not let notes read {program}")
+    hosts.on(B, f"cp -p /root/saved {program}")
+    hosts.hawiz("check", "failover")
 
 
 def passes_the_condition(hosts: Site) -> list[str]:
@@ -200,6 +212,7 @@ STORY = Story(
         only_the_link_to_an_equal_file_differs_and_is_repaired,
         a_link_of_one_node_or_below_that_of_a_user_stays,
         a_configuration_that_nginx_refuses_stops_a_failover_before_the_outage,
+        a_program_that_its_user_cannot_read_stops_a_failover_before_the_outage,
         a_further_group_and_a_hook_of_logrotate_are_named,
         the_configuration_of_a_cgi_program_is_compared,
         jobs_run_on_the_active_node_until_uninstall,
