@@ -94,6 +94,9 @@ _my_had_filter() {
     where $(_my_is_filter) and global_value_origin = 'SQL' and global_value = ''))"
 }
 
+# _my_remembers_filter: whether that is so.
+_my_remembers_filter() { _my_read "select $(_my_had_filter)" || return 126; [ "$my_answer" = 1 ]; }
+
 # _my_offer_to_clients: prints the limits, and a short checksum of that, of the settings for statements and of the accounts for other hosts.
 _my_offer_to_clients() {
   sql "select @@global.max_allowed_packet, @@max_connections, ($(_my_had_filter) ^ bit_xor(c)) % 65521 from (

@@ -122,7 +122,6 @@ _osmh_has_no_route_to_target() {
     echo "HAProxy also sends requests to $target by $leading. Name each in more_backends and lb_server, or set it to maintenance"
     return 1
   }
-  forgets=''
   while read -r named _; do
     settings=$(_haproxy_settings "$lb_socket" "$named" 2>/dev/null) || continue
     persists=$(_haproxy_ignores_maintenance "$lb_socket" "$named" "$settings")
@@ -130,13 +129,35 @@ _osmh_has_no_route_to_target() {
       echo "note: $named has \`force-persist\`: clients that match it still reach $target" >&2
     fi
     [ -z "$persists" ] || { printf '%s\n' "$persists"; return 1; }
-    [ -z "$(_haproxy_forgets "$named" "$lb_keep" "$settings")" ] || forgets="$forgets $named"
   done <<END
 $servers
 END
-  [ "$1" = others ] || [ -z "$forgets" ] || echo "note: a reload or restart of HAProxy can put $target back into rotation." \
+}
+
+# _osmh_warn_of_reload: names the backends that read no state file.
+_osmh_warn_of_reload() {
+  forgets=$(_osmh_servers_of_target | while read -r named _; do
+    settings=$(_haproxy_settings "$lb_socket" "$named" 2>/dev/null) || continue
+    [ -z "$(_haproxy_forgets "$named" "$lb_keep" "$settings")" ] || printf ' %s' "$named"
+  done)
+  [ -z "$forgets" ] || echo "warning: a reload or restart of HAProxy would put $target back into rotation." \
     "To prevent that, add \`load-server-state-from-file local\` and \`server-state-file-name $lb_keep/BACKEND.state\` to:$forgets" >&2
 }
 
+# _osmh_is_out_by_tracking: whether a server of the target is drained or in maintenance because one that it tracks is.
+_osmh_is_out_by_tracking() {
+  states=$(_osmh_servers_of_target | while read -r named server; do _haproxy_admin_state "$lb_socket" "$named" "$server" || exit; done) || return 126
+  for state in $states; do [ $((state & 18)) = 0 ] || return 0; done
+  return 1
+}
+
+# _osmh_set_everywhere ready|maint: sets all servers of the target. It never takes the last one of a backend out.
+_osmh_set_everywhere() {
+  _osmh_servers_of_target | while read -r named server; do _haproxy_set_state "$lb_socket" "$named" "$server" "$1" "$lb_keep" || exit; done
+}
+
 # _osmh_is_out BACKEND: whether an operator has drained the target there, or set it to maintenance.
-_osmh_is_out() { haproxy_is drained "$lb_socket" "$1" "$(_osmh_server_in "$target_lb_server" "$1")"; }
+_osmh_is_out() {
+  state=$(_haproxy_admin_state "$lb_socket" "$1" "$(_osmh_server_in "$target_lb_server" "$1")") || return
+  [ $((state & 59)) != 0 ]
+}

@@ -152,3 +152,9 @@ _pm_is_on_standby() {
   echo "$standby_state"
   [ "$standby_state" = standby ]
 }
+
+# _pm_node_attributes: reads the output of cluster_xml, and prints `NODE NAME VALUE EXPECTED`. Only that of a `ping` resource has the last one.
+_pm_node_attributes() {
+  awk -v RS='>' '$1 == "<node" { split($2, part, "\""); name = part[2] }
+    $1 == "<attribute" { sub(/<attribute/, "& on=\"" name "\""); print $0 ">" }' | tags attribute "on name value expected"
+}

@@ -116,3 +116,36 @@ _pm_leave_standby() {
   fi
   _pm_settle
 }
+
+# _pm_left_over [prefer]: prints the constraints that `pcs resource move` or `ban` has left for the service, with commas, or `none`.
+_pm_left_over() {
+  left_rows=$(_pm_service) && left_xml=$(cibadmin --query --scope constraints) || return
+  { printf '%s\n' "$left_rows"; printf '%s\n' "$left_xml" | tags rsc_location "rsc id"; } | awk -v "kind=${1:-prefer|ban}" '
+    NF == 7 && $3 != "clone" { ours[$1]; ours[$2] }
+    NF == 2 && ($1 in ours) && $2 ~ "^cli-(" kind ")-" { ids = ids "," $2 }
+    END { print ids == "" ? "none" : substr(ids, 2) }'
+}
+
+# _pm_lacks_constraints LIST: whether none of them exists.
+_pm_lacks_constraints() {
+  for left_id in $(echo "$1" | tr , ' '); do
+    in_cib "//rsc_location[@id='$left_id']" || { [ $? = 1 ] && continue || return 126; }
+    return 1
+  done
+}
+
+# _pm_delete_constraints LIST: one that does not exist is no error.
+_pm_delete_constraints() {
+  [ "$1" != none ] || return 0
+  for left_id in $(echo "$1" | tr , ' '); do cibadmin --delete --scope constraints --xml-text "<rsc_location id='$left_id'/>" || return; done
+}
+
+# _pm_has_no_left_over: for `status`. With `cli-prefer`, a node takes the group back when it returns, which is a second outage. A ban
+# may be intended, and does no harm while another node can take over.
+_pm_has_no_left_over() {
+  _pm_holds >/dev/null 2>&1 || _node_skip "the active node checks it"
+  left=$(_pm_left_over) || return 126
+  [ "$left" != none ] || return 0
+  if _pm_spare_nodes "$node" >/dev/null 2>&1; then left=$(_pm_left_over prefer) || return 126; fi
+  [ "$left" = none ] || { echo "an earlier move has left $(echo "$left" | sed 's/,/, /g'). To remove that: hawiz run clear"; return 1; }
+}

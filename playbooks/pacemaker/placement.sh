@@ -9,6 +9,7 @@ _pm_spare_nodes() {
     printf '%s\n' "$spare_ours" | sed 's/^/ours /'
     printf '%s\n' "$spare_failed" | sed 's/^/failed /'
     spare_rows node "name maintenance"
+    printf '%s\n' "$spare_xml" | _pm_node_attributes | sed 's/^/attribute /'
     spare_rows ban "resource node weight id"
     printf '%s\n' "$spare_states" | sed 's/^/member /'
   } | awk -v "source=$1" -v "target=${2-}" -v "group=$group" '
@@ -22,8 +23,12 @@ _pm_spare_nodes() {
       out[$2] = "is in maintenance mode (crm_attribute --node " $2 " --name maintenance --delete)"
       if ($2 == source) refuse($2 " " out[$2])
     }
+    $1 == "attribute" && $5 != "-" && $4 + 0 < $5 + 0 {
+      cut_off[$2] = "has lost " ($4 + 0 > 0 ? "a part of " : "") "its connectivity (" $3 " is " $4 ", not " $5 ")"
+    }
     $1 == "ban" && ($2 in ours) && ($4 == "-INFINITY" || $4 + 0 <= -1000000) {
-      out[$3] = "is banned by the constraint " $5 ($5 ~ /^cli-ban-/ ? " (crm_resource --clear --resource " $2 ")" : "")
+      out[$3] = "is banned by the constraint " $5 ($5 ~ /^cli-ban-/ ? " (to remove it: hawiz run clear)" : "")
+      if ($5 !~ /^cli-ban-/ && ($3 in cut_off)) out[$3] = cut_off[$3] ", so the constraint " $5 " bans it"
     }
     $1 == "member" && $2 != source && $3 == "unclean" {
       refuse($2 " is unclean, and Pacemaker starts nothing until it is fenced. If its fencing has failed: hawiz failover --from " $2 " --unplanned")
@@ -40,11 +45,23 @@ _pm_spare_nodes() {
     }'
 }
 
+# _pm_has_spare: for `status`, which has a check of its own for the ban of an earlier move.
+_pm_has_spare() {
+  by=$(who_holds 2>/dev/null) || _node_skip "no node runs all of $group"
+  _pm_keeps_quorum "$by" || return
+  code=0
+  said=$(_pm_spare_nodes "$by") || code=$?
+  case $said in *"hawiz run clear"*) _node_skip "an earlier move has left a ban" ;; esac
+  echo "$said"
+  return "$code"
+}
+
 # _pm_choose_move SOURCE [TARGET]: prints the destination, and the method that leaves the group there: `constraint` or `standby`.
 # The destination is `-` if the scheduler cannot be asked.
 _pm_choose_move() {
   candidates=$(_pm_spare_nodes "$@") || { code=$?; echo "$candidates"; return "$code"; }
   if ! planned=$(_pm_predict standby "$@"); then
+    [ "$(_pm_promoted_on "$1")" = ,, ] || { echo "crm_simulate has failed, so it is not known whether Pacemaker would promote another copy"; return 1; }
     echo "warning: crm_simulate has failed, so the constraints were not examined. $1 stays on standby until: hawiz run back --on $1" >&2
     echo "${2:--} standby"
     return 0
@@ -54,13 +71,12 @@ _pm_choose_move() {
       _pm_is_in_site "$candidate" || continue
       kept_on=$(_pm_predict constraint "$1" "$candidate") || continue
       [ "$kept_on" = "$candidate" ] || continue
-      echo "Pacemaker will keep $group on $candidate, so the step that puts $1 on standby will be skipped" >&2
       echo "$candidate constraint"
       return 0
     done
   fi
   if [ -z "$planned" ] || [ "$planned" != "${2:-$planned}" ]; then
-    causes=$({ _pm_explain_failures; _pm_missing_clones "${2:-$candidates}"; } | _pm_one_line)
+    causes=$({ _pm_explain_failures; _pm_missing_clones "${2:-$candidates}"; _pm_unfit_copies "${2:-$candidates}"; } | _pm_one_line)
     echo "Pacemaker would then run $group on ${planned:-no node}${causes:+: }${causes:-, because of $(_pm_preferences)}"
     return 1
   fi
@@ -93,43 +109,35 @@ _pm_preferences() {
   preferring_rows=$(_pm_members) && preferring_xml=$(cibadmin --query --scope constraints) || return
   { printf '%s\n' "$preferring_rows"; printf '%s\n' "$preferring_xml" | tags rsc_location "rsc id"; } | awk '
     NF == 7 { ours[$1]; ours[$2] }
-    NF == 2 && ($1 in ours) { named = named ", " $2 ($2 ~ /^cli-/ ? " (left by an earlier move: crm_resource --clear --resource " $1 ")" : "") }
+    NF == 2 && ($1 in ours) { named = named ", " $2 ($2 ~ /^cli-/ ? " (left by an earlier move: hawiz run clear)" : "") }
     END { print (named == "" ? "its scores (crm_simulate --live-check --show-scores)" : "its constraints:" substr(named, 2)) }'
 }
 
-# _pm_has_no_promotable: fails if a colocation ties the group to a promotable resource.
-_pm_has_no_promotable() {
-  tied_rows=$(_pm_service) || return
-  tied=$(printf '%s\n' "$tied_rows" | awk '$3 == "promotable" { print $2; exit }')
-  [ -z "$tied" ] || { _pm_refuse_promotable "$tied"; return 1; }
-}
-
-# _pm_refuse_promotable RESOURCE: prints the refusal.
-_pm_refuse_promotable() {
-  echo "the move involves the promotable resource $1, and hawiz cannot tell whether its copies have all data." \
-    "Switch it over as the manual of its agent says"
-}
-
-# _pm_check_others METHOD SOURCE [DESTINATION]: fails if the move would demote a resource. Warns of others that would move, restart or stop.
+# _pm_check_others METHOD SOURCE [DESTINATION]: fails if the move would demote a resource, and promote it nowhere. Names the promotions, and
+# warns of other resources that would move, restart or stop.
 _pm_check_others() {
-  others_now=$(_pm_resources) && others_ours=$(_pm_members 2>/dev/null || :) || return
+  others_now=$(_pm_resources) && others_ours=$(_pm_service 2>/dev/null | awk '$3 != "clone"') || return
   if ! others_then=$({ _pm_simulate "$@" && _pm_resources && awk '$1 $2 == "*Restart" { print $2, $3 }' "$copies/actions"; } 2>/dev/null); then
     echo "note: crm_simulate has failed, so it is not known where the other resources will run" >&2
     others_then=$(printf '%s\n' "$others_now" | awk -v "source=$2" '$5 != "promoted" || $6 != source')
   fi
-  others_said=$(printf '%s\n' "$others_ours" next "$others_then" next "$others_now" | awk '
+  printf '%s\n' "$others_ours" next "$others_then" next "$others_now" | awk '
+    function also(change) { changes = changes (changes == "" ? "" : ", ") change }
     NF == 1 { part++ }
     NF == 7 && part == 0 { ours[$1] }
-    NF == 7 && part == 1 { place[$1] = $6; kept[$1, $5, $6] }
+    NF == 7 && part == 1 { place[$1] = $6; kept[$1, $5, $6]; if ($5 == "promoted") promoted[$2] = $6 }
     NF == 2 { restarted[$2] }
-    NF == 7 && part == 2 && (($1, $5, $6) in kept) && ($1 in restarted) && !($1 in ours) { changes = changes (changes == "" ? "" : ", ") "restart " $1 }
-    NF == 7 && part == 2 && !(($1, $5, $6) in kept) && !($1 in ours) {
-      if ($5 == "promoted") { demoted = $2; exit }
-      if ($5 == "started" && $3 ~ /^(group|primitive)$/ && $4 !~ /^stonith:/ && !seen[$2, place[$1]]++)
-        changes = changes (changes == "" ? "" : ", ") (place[$1] == "-" ? "STOP " ($1 == $2 ? $1 : $1 " of " $2) : "move " $2 " to " place[$1])
+    NF != 7 || part != 2 { next }
+    ($1, $5, $6) in kept { if (($1 in restarted) && !($1 in ours)) also("restart " $1); next }
+    $5 == "promoted" && !seen[$2]++ {
+      if (!($2 in promoted)) { print "Pacemaker would demote " $2 " on " $6 ", and promote no other copy. See its scores: crm_mon -A1"; exit refused = 1 }
+      change = "demote " $2 " on " $6 " and promote it on " promoted[$2]
+      if ($1 in ours) print "note: Pacemaker will " change >"/dev/stderr"; else also(change)
     }
-    END { print demoted == "" ? changes : demoted; exit demoted != "" }') || { _pm_refuse_promotable "$others_said"; return 1; }
-  [ -z "$others_said" ] || echo "warning: Pacemaker will also $others_said" >&2
+    $5 == "started" && $3 ~ /^(group|primitive)$/ && $4 !~ /^stonith:/ && !($1 in ours) && !seen[$2, place[$1]]++ {
+      also(place[$1] == "-" ? "STOP " ($1 == $2 ? $1 : $1 " of " $2) : "move " $2 " to " place[$1])
+    }
+    END { if (changes != "" && !refused) print "warning: Pacemaker will also " changes >"/dev/stderr" }'
 }
 
 # _pm_started_others: prints the resources outside the group that run, except clones and fence devices.
@@ -182,10 +190,10 @@ _pm_may_drain() {
   echo active
 }
 
-# _pm_warn_of_move NODE: warns if Pacemaker would move the group as soon as this node may run it again.
+# _pm_warn_of_move return|clear NODE: warns if Pacemaker would move the group after `back` on this node, or after `clear`.
 _pm_warn_of_move() {
   now=$(who_holds 2>/dev/null) || return 0
-  planned=$(_pm_predict return "$1") || { echo "note: crm_simulate has failed, so it is not known whether $group will move" >&2; return 0; }
+  planned=$(_pm_predict "$@") || { echo "note: crm_simulate has failed, so it is not known whether $group will move" >&2; return 0; }
   [ "${planned:-$now}" = "$now" ] ||
     echo "warning: Pacemaker will then move $group from $now to $planned, with an outage, because of $(_pm_preferences)" >&2
 }
@@ -199,12 +207,17 @@ _pm_has_settled() {
   [ "${planned:-$now}" = "$now" ] || { echo "Pacemaker has yet to move $group from $now to $planned"; return 1; }
 }
 
-# _pm_predict METHOD NODE [DESTINATION]: prints the node that would run the whole group, or nothing. Fails if that is not known.
+# _pm_predict METHOD NODE [DESTINATION]: prints the node that would run the whole group, with the copies that are promoted beside it now, or
+# nothing. Fails if that is not known.
 _pm_predict() {
-  (_pm_simulate "$@" && { who_holds || [ $? = 1 ]; }) 2>/dev/null
+  (
+    followed=$(case $1 in standby | constraint) _pm_promoted_on "$2" ;; esac) && _pm_simulate "$@" || exit
+    predicted=$(who_holds) || exit $(($? != 1))
+    if _pm_are_promoted "$followed" "$predicted" >/dev/null; then echo "$predicted"; fi
+  ) 2>/dev/null
 }
 
-# _pm_simulate METHOD NODE [DESTINATION]: lets the scheduler play a move away from NODE, or with `return` the procedure `back`. From
+# _pm_simulate METHOD NODE [DESTINATION]: lets the scheduler play a move away from NODE, or the procedures `back` (return) and `clear`. From
 # here on, Pacemaker's programs use a copy of the configuration, which ends with this shell. It has the keys of the fence devices.
 _pm_simulate() {
   copies=$(mktemp -d /dev/shm/hawiz.XXXXXX) || return
@@ -213,9 +226,13 @@ _pm_simulate() {
   export CIB_file="$copies/cib" CIB_shadow_dir="$copies"
   case $1 in
     standby) crm_attribute --node "$2" --name standby --update on >&2 || return ;;
+    constraint) _pm_delete_constraints "$(_pm_left_over prefer)" >&2 || return ;;
     return) _pm_simulate_return "$2" || return ;;
+    clear) _pm_delete_constraints "$(_pm_left_over)" >&2 || return ;;
   esac
-  if [ "${3:--}" != - ]; then _pm_prefer "$3" >&2 && _pm_simulate_transition && _pm_forget_preference >&2 || return; fi
+  if [ "${3:--}" != - ]; then
+    _pm_prefer "$3" >&2 && _pm_simulate_transition && _pm_forget_preference >&2 && _pm_simulate_scores "$2" "$3" || return
+  fi
   # Without stickiness, one move can cause the next.
   _pm_simulate_transition && _pm_simulate_transition
 }

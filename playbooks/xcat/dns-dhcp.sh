@@ -9,34 +9,28 @@ xcat_configs() {
   for config in "$@"; do if [ -f "$config" ]; then echo "$config"; fi; done
 }
 
-# xcat_extra_lines FILE OTHER: the first lines of FILE that OTHER lacks, on one line. Comments, brackets, xCAT's keys and its host declarations do not count,
-# nor the lines that `own_lines` brings back.
-xcat_extra_lines() {
+# _xcat_has_extra_lines FILE OTHER: whether FILE has lines that OTHER lacks. Comments, brackets, xCAT's keys and its host declarations do not
+# count, nor the lines that `own_lines` brings back.
+_xcat_has_extra_lines() {
   returning=${own_lines:+$own_lines/$(basename "${1%.hawiz-before}")}
   [ -s "$returning" ] || returning=/dev/null
   awk '{ gsub(/^[ \t]+|[ \t]+$/, "") } other { has[$0]; next } /^#xCAT host declaration .* start$/, /#xCAT host declaration .* end$/ { next }
     /^# hawiz: begin of /, /^# hawiz: end of / { next }
     /^(#|\/\/)|^[][{};,]*$|secret/ || $0 in has { next }
-    ++n <= 3 { printf "%s%s", (n > 1 ? " | " : ""), substr($0, 1, 70) }
-    END { if (n > 3) printf " and %d more", n - 3; if (n) print "" }' other=1 "$2" "$returning" other=0 "$1"
+    { found = 1 }
+    END { exit !found }' other=1 "$2" "$returning" other=0 "$1"
 }
 
 # xcat_name_own_lines: names what a rebuild may drop.
-# shellcheck disable=SC1007
 xcat_name_own_lines() {
   _xcat_warn_of_missing_zone_files
   if xcat_serves; then return 0; fi
-  added= unknown=
+  added=''
   for config in $(xcat_configs dns; xcat_configs dhcp); do
-    [ -e "$config.hawiz-generated" ] || unknown="$unknown $config"
-    _xcat_is_packaged "$config" && lines= || lines=$(_xcat_added_lines "$config")
+    _xcat_is_packaged "$config" && lines='' || lines=$(_xcat_foreign_lines "$config")
     added=$added${lines:+"$config has: $lines. "}
   done
-  if [ -n "$added" ]; then
-    echo "warning: xCAT regenerates these files on $node, which drops manual edits; hawiz keeps copies. $added" >&2
-  elif [ -n "$unknown" ] && [ -z "${own_lines-}" ]; then
-    echo "note: none found. xCAT regenerates$unknown on $node, which drops undetected edits; hawiz keeps copies" >&2
-  fi
+  [ -z "$added" ] || echo "warning: xCAT regenerates these files on $node, which drops manual edits; hawiz keeps copies. $added" >&2
 }
 
 # xcat_rebuild dns|dhcp COMMAND...: runs the command. A file that loses lines by it is kept for good.
@@ -53,16 +47,15 @@ xcat_rebuild() {
   done
   "$@" || code=$?
   for config in $(xcat_configs "$of_kind"); do
-    [ "$code" != 0 ] || cp -p "$config" "$config.hawiz-generated"
     [ -e "$config.hawiz-open" ] || continue
-    lines=$(xcat_extra_lines "$config.hawiz-before" "$config")
-    if [ -n "$lines" ]; then
+    if _xcat_has_extra_lines "$config.hawiz-before" "$config"; then
       kept=$config.hawiz-$(date -u +%Y%m%d-%H%M%S)
       cp -p "$config.hawiz-before" "$kept"
       _disk_flush "$kept"
-      echo "note: $config no longer has: $lines. Its former text is in $kept" >&2
+      lines=$(_xcat_foreign_lines "$kept")
+      [ -z "$lines" ] || echo "note: $config no longer has: $lines. Its former text is in $kept" >&2
     fi
-    _disk_flush "$config" "$config.hawiz-generated"
+    _disk_flush "$config"
     rm "$config.hawiz-open"
   done
   return "$code"
@@ -92,8 +85,33 @@ _xcat_dhcp_unit() {
   echo "$chosen" | head -n 1
 }
 
+# _xcat_lists_dns: whether `units` has a name server.
+_xcat_lists_dns() { printf '%s\n' "$units" | grep -qE '^(named|bind9)'; }
+
+# _xcat_has_external_dns: whether site.externaldns is set. Until xcatd runs here, the note of the last active node tells.
+# shellcheck disable=SC2120
+_xcat_has_external_dns() {
+  if [ "${1-}" != noted ] && runs xcatd && external=$(xcat_site externaldns 2>/dev/null); then _xcat_is_set "$external"; return; fi
+  [ -n "$(xcat_noted external-dns)" ]
+}
+
+# _xcat_is_set VALUE: as xCAT reads site.externaldns.
+_xcat_is_set() { [ "${1:-0}" != 0 ]; }
+
+# _xcat_serves_dns [noted]: whether the active node is the name server of xCAT's zones.
+# shellcheck disable=SC2120
+_xcat_serves_dns() {
+  _xcat_lists_dns || { echo "units has no name server"; return 1; }
+  ! _xcat_has_external_dns "$@" || { echo "site.externaldns is set"; return 1; }
+}
+
+# _xcat_keeps_other_dns: whether the last active node ran a name server beside the external one, for example as a cache.
+_xcat_keeps_other_dns() { _xcat_lists_dns && [ "$(xcat_noted external-dns)" = beside ]; }
+
 # _xcat_needs_makedns: whether DNS is to be configured. That needs a domain, and the long name of the virtual IP.
+# shellcheck disable=SC2119
 _xcat_needs_makedns() {
+  _xcat_serves_dns || exit 1
   xcat_needs_rebuild "$dns_unit" || exit 1
   if [ "$site_domain" = none ]; then echo "xCAT's site table has no domain"; exit 1; fi
   names=$(names_of "$vip")

@@ -37,15 +37,12 @@ _xcat_host_facts() {
 _xcat_own_line_facts() {
   for config in $(xcat_configs dns; xcat_configs dhcp); do
     if _xcat_is_packaged "$config"; then continue; fi
-    lines=$(_xcat_added_lines "$config")
+    lines=$(_xcat_foreign_lines "$config")
+    [ -n "$lines" ] || continue
     place=${own_lines:+$own_lines/${config##*/}}
     case $config in */kea/*) place= ;; *) place=". Move them to ${place:-a file in the folder of the input own_lines}" ;; esac
     case $config:$lines in */named.conf:*zone*) place="$place. Move the files of these zones into the same folder, and write their full paths there" ;; esac
-    if [ -n "$lines" ]; then
-      printf 'warning\tmanual edits in %s\t%s\t%s\n' "$config" "$lines" "xCAT regenerates that file on $to, without them$place"
-    elif [ ! -e "$config.hawiz-generated" ]; then
-      printf 'note\tmanual edits in %s\t%s\n' "$config" "none found. xCAT regenerates this file, so an edit that hawiz does not detect is lost"
-    fi
+    printf 'warning\tmanual edits in %s\t%s\t%s\n' "$config" "$lines" "xCAT regenerates that file on $to, without them$place"
   done
 }
 

@@ -181,3 +181,11 @@ _xcat_note_removed_nodes() {
       "interfaces, then run makedns -n" >&2
   fi
 }
+
+# _xcat_merge_hosts: keeps the former file for the undo.
+_xcat_merge_hosts() {
+  xcat_merged_hosts >/etc/hosts.hawiz-after
+  cp -p /etc/hosts /etc/hosts.hawiz-before
+  _disk_flush /etc/hosts.hawiz-before /etc/hosts.hawiz-after
+  _disk_overwrite /etc/hosts /etc/hosts.hawiz-after
+}

@@ -63,3 +63,22 @@ _xcat_warn_of_attributes() {
     [ -z "$file" ] || echo "warning: $shared cannot keep capabilities and ACLs, such as those of ${file%% *}" >&2
   done
 }
+
+# _xcat_last_writes: prints `TIME:FILE,` for hawiz's note and for the newest file of xCAT's folder and its database, or `-` without a note.
+_xcat_last_writes() {
+  stat --printf '%Y:%n,' /etc/xcat/hawiz-tables 2>/dev/null || { echo -; return 0; }
+  find /etc/xcat/ "$(xcat_db_dir)/" -type f -printf '%Ts:%p,\n' 2>/dev/null | grep -x '[0-9]*:[-_./A-Za-z0-9]*,' | sort -n | tail -n 1
+}
+
+# _xcat_sees_writes LIST: fails if this node has an older version of such a file. The database may have removed the newest one since.
+_xcat_sees_writes() {
+  local write file time
+  [ "${1:--}" != - ] || _node_skip "no active node has told of its writes"
+  for write in $(echo "$1" | tr , ' '); do
+    file=${write#*:}
+    # NFS renews the attributes of a file when it is opened.
+    if time=$(stat -L -c %Y - 2>/dev/null <"$file"); then [ "$time" -lt "${write%%:*}" ]; else [ "$file" = /etc/xcat/hawiz-tables ]; fi 2>/dev/null || continue
+    echo "$file on $node is missing or older than on the source, so $shared is another copy. Mount the same storage on both nodes"
+    return 1
+  done
+}

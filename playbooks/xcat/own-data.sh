@@ -62,7 +62,7 @@ _xcat_add_dhcp_hosts() {
   makedhcp -a || code=$?
   for config in $(xcat_configs dhcp); do
     [ -e "$config.hawiz-tail" ] || continue
-    if [ -z "$(own_lines='' && xcat_extra_lines "$config.hawiz-tail" "$config")" ]; then rm "$config.hawiz-tail"; continue; fi
+    if ! (own_lines='' && _xcat_has_extra_lines "$config.hawiz-tail" "$config"); then rm "$config.hawiz-tail"; continue; fi
     cp -p "$config" "$config.hawiz-plain"
     _disk_write_from "$config" cat "$config" "$config.hawiz-tail"
     if _xcat_accepts_configs "$config" >/dev/null 2>&1; then

@@ -47,12 +47,7 @@ _xcat_accepts_configs() {
   done
 }
 
-# _xcat_added_lines FILE: prints the first lines that xCAT would not write again.
-_xcat_added_lines() {
-  if [ -e "$1.hawiz-generated" ]; then xcat_extra_lines "$1" "$1.hawiz-generated" | tr '\t' ' '; else _xcat_foreign_lines "$1"; fi
-}
-
-# _xcat_foreign_lines FILE: for a file that hawiz has not seen xCAT write. Prints the zones without xCAT's key, the hosts without its
+# _xcat_foreign_lines FILE: prints what xCAT cannot have written from its tables: the zones without its key, the hosts without its
 # comment, and the options that its plugin for DHCP does not know.
 _xcat_foreign_lines() {
   sed '/^# hawiz: begin of /,/^# hawiz: end of /d' "$1" | awk -v "plugin=$XCATROOT/lib/perl/xCAT_plugin/dhcp.pm" '

@@ -84,3 +84,12 @@ _xcat_redirect_boot_files() {
   done
   rm "$scratch"
 }
+
+# _xcat_redirect_nodes: sets what xcat_misdirected prints.
+_xcat_redirect_nodes() {
+  wrong=$(xcat_misdirected)
+  printf '%s\n' "$wrong" | while read -r type objects setting; do
+    echo "chdef -t $type -o $objects $setting"
+    chdef -t "$type" -o "$objects" "$setting" </dev/null
+  done
+}

@@ -127,21 +127,33 @@ _xcat_answers() {
   { echo "${now%.*} $vip" >/run/xcat/hawiz-answered; } 2>/dev/null || :
 }
 
-# _xcat_dns_and_dhcp_run: fails if one of them is stopped although an activation would start it.
-# shellcheck disable=SC2005,SC2046
-_xcat_dns_and_dhcp_run() {
+# _xcat_server_runs dns|dhcp: fails if it is stopped although an activation would start it.
+# shellcheck disable=SC2005,SC2046,SC2119
+_xcat_server_runs() {
   present=$(xcat_units) || exit 126
-  case $present in *" isc-dhcp-server active"*) _xcat_has_server isc-dhcp-server || exit 1 ;; esac
-  stopped=$(printf '%s\n' "$present" | awk '$1 != "helper" && NF { unit[$1] = unit[$1] "/" $2; if ($3 == "active") runs[$1] }
-    END { for (kind in unit) if (!(kind in runs)) print kind, substr(unit[kind], 2) }')
+  case $1:$present in dhcp:*" isc-dhcp-server active"*) _xcat_has_server isc-dhcp-server || exit 1 ;; esac
+  stopped=$(printf '%s\n' "$present" | awk -v "kind=$1" '$1 == kind { unit = unit "/" $2; if ($3 == "active") runs = 1 }
+    END { if (!runs) print substr(unit, 2) }')
   [ -n "$stopped" ] || exit 0
+  # Until this node has written its note, xcatd is busy with the activation, and the last active node's note says what must run.
+  [ "$(xcat_noted by)" = "$node" ] && how='' || how=noted
   # As in the activation: both need a domain, and DNS the long name of the address.
-  # Until this node has written its note, xcatd is busy with the activation, and the last active node's domain says what must run.
-  found=$([ "$(xcat_noted by)" = "$node" ] || xcat_noted domain)
+  found=${how:+$(xcat_noted domain)}
   [ -n "$found" ] || found=$(xcat_site domain) || exit 126
   [ -n "$found" ] || exit 0
-  case " $(echo $(names_of "$vip")) " in *".$found "*) ;; *) stopped=$(printf '%s\n' "$stopped" | sed '/^dns /d') ;; esac
-  [ -n "$stopped" ] || exit 0
-  echo "stopped:" $(printf '%s\n' "$stopped" | cut -d ' ' -f 2)". If another host does that, remove it from units in the site file"
+  if [ "$1" = dns ]; then
+    _xcat_serves_dns "$how" || exit 0
+    case " $(echo $(names_of "$vip")) " in *".$found "*) ;; *) exit 0 ;; esac
+  fi
+  echo "$stopped is stopped. If another host does that, remove it from units in the site file"
   exit 1
+}
+
+# _xcat_still_answers: fails if a service that has answered at the virtual IP no longer does.
+# shellcheck disable=SC2119
+_xcat_still_answers() {
+  faults=$(for kind in $(xcat_noted answers); do
+    fault=$(xcat_asks "$kind") || [ -z "$fault" ] || { [ "$kind" = dns ] && ! _xcat_serves_dns >/dev/null; } || echo "$fault"
+  done | paste -s -d ';' - | sed 's/;/; /g')
+  [ -z "$faults" ] || { echo "$faults"; return 1; }
 }

@@ -104,8 +104,8 @@ _xcat_last_use() {
 }
 
 # xcat_tables [final]: the note for the next activation: `domain X`, `network OBJECT MGTIFNAME`, `nodes …`, `hosts …`, `others …` (the rest of
-# /etc/hosts), `gone …` (names that were removed from an active node's /etc/hosts), `unlisted …`, `own …`, `leases …`, and `state final` if the
-# node is being deactivated
+# /etc/hosts), `gone …` (names that were removed from an active node's /etc/hosts), `unlisted …`, `own …`, `leases …`, `external-dns only|beside`
+# (a name server runs here too), and `state final` if the node is being deactivated
 xcat_tables() {
   attributes=$(xcat_attributes) || return $?
   xcat_awk "$attributes" '
@@ -114,6 +114,9 @@ xcat_tables() {
       for (k = 1; k <= n_nets; k++) print "network", nets[k], of["network", nets[k], "mgtifname"]
       for (k = 1; k <= n_nodes; k++) printf "%s%s%s", (k == 1 ? "nodes " : ","), nodes[k], (k == n_nodes ? "\n" : "")
     }'
+  if _xcat_is_set "$(printf '%s\n' "$attributes" | sed -n 's/^site clustersite: externaldns= *//p')"; then
+    case $(xcat_units | awk '$1 == "dns" { print $3 }') in active*) echo external-dns beside ;; *) echo external-dns only ;; esac
+  fi
   moving=$(xcat_hosts "$attributes")
   printf 'hosts %s\nothers %s\n' "$moving" "$(_xcat_other_hosts "$moving")"
   removed=$({ xcat_noted gone; if [ "$(xcat_noted by)" = "$node" ]; then xcat_noted hosts; fi; } | tr ';,' '\n ' | awk '
@@ -132,6 +135,7 @@ note_tables() {
   now=$(xcat_tables "$@")
   # What has worked before must work after an activation, too.
   works=$({ for kind in dns dhcp tftp http; do if xcat_asks "$kind" >/dev/null; then echo "$kind"; fi; done; [ $# != 0 ] || xcat_noted answers; } | sort -u)
+  case $now in *"external-dns "*) works=$(printf '%s\n' "$works" | sed '/^dns$/d') ;; esac
   { printf '%s\n' "$now"; printf '%s\n' "$works" | sed -n 's/^./answers &/p'; } >/etc/xcat/hawiz-tables.new
   rm -f "/etc/xcat/hawiz-tables.before-$node"
   if [ -e /etc/xcat/hawiz-tables ]; then cp -p /etc/xcat/hawiz-tables "/etc/xcat/hawiz-tables.before-$node"; fi

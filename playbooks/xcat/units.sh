@@ -155,7 +155,11 @@ _xcat_does_its_work() {
 "*}
     case $found:$rows in isc-dhcp-server*) ;; *"$kind $found active "*) return 0 ;; esac
   fi
-  _xcat_has_server "${found:-$1}"
+  rows=$(_xcat_has_server "${found:-$1}") && return
+  # shellcheck disable=SC2119
+  if [ "$kind" = dns ] && _xcat_has_external_dns; then _node_skip "site.externaldns is set"; fi
+  echo "$rows"
+  return 1
 }
 
 # _xcat_last_console: prints the console server to start, or `none`, and where that is noted.
@@ -190,7 +194,8 @@ _xcat_running_console() {
   echo none
 }
 
-# _xcat_units_before: prints the units that run before the activation, then the units of DNS, the web server and the clock.
+# _xcat_units_before: prints the units that run before the activation, then the units of DNS, the web server and the clock, and that of
+# a name server which runs beside an external one.
 _xcat_units_before() {
   present=$(xcat_units)
   running=$(printf '%s\n' "$present" | awk '$3 == "active" { printf ",%s", $2 }')
@@ -203,7 +208,7 @@ _xcat_units_before() {
     time=$(echo "${time:-ntpd}" | head -n 1)
   fi
   if xcat_serves; then running=serves$running; fi
-  echo "$running, ${dns:-named} ${web:-none} $time"
+  echo "$running, ${dns:-named} ${web:-none} $time $(if _xcat_keeps_other_dns; then echo "${dns:-none}"; else echo none; fi)"
 }
 
 # _xcat_stop_xcatd: stops xcatd, and the units of DNS and DHCP that did not run before the activation.

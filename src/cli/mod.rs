@@ -192,7 +192,7 @@ pub enum Command {
         roles: FailoverArgs,
         #[command(flatten)]
         set: InputArgs,
-        /// Format of the plan: text, md (a checklist to print), sh (commands to paste), json [default: text; json with
+        /// Format of the plan: text, md (a checklist; -v: in full), sh (commands to paste), json [default: text; json with
         /// --output json]
         #[arg(long, value_name = "FORMAT")]
         format: Option<PlanFormat>,
@@ -507,7 +507,7 @@ pub struct RunArgs {
     /// With --dryrun: contact no node
     #[arg(long, requires = "dryrun", hide_short_help = true)]
     pub offline: bool,
-    /// With --dryrun: format of the plan: text, md (a checklist to print), sh (commands to paste), json
+    /// With --dryrun: format of the plan: text, md (a checklist; -v: in full), sh (commands to paste), json
     #[arg(long, value_name = "FORMAT", requires = "dryrun", hide_short_help = true)]
     pub format: Option<PlanFormat>,
     /// Reason for this run, kept in the journal

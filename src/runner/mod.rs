@@ -150,12 +150,14 @@ impl PreparedRun {
         if is_interactive() {
             let renderer = QuestionRenderer { width: style.width, ascii: style.ascii };
             let is_one_decision = plan.failover.is_some() && !answer.ask_each_stage;
+            let views_on_terminal = format == OutputFormat::Term && StdoutKind::current() != StdoutKind::Pipe;
             operator = Some(SharedOperator(Rc::new(RefCell::new(Operator {
                 terminal: open_terminal(&signals, style.colours)?,
                 screen: Rc::clone(&screen),
                 plan: shown,
                 renderer,
-                views_on_terminal: format == OutputFormat::Term && StdoutKind::current() != StdoutKind::Pipe,
+                views_on_terminal,
+                asked: (style.verbose <= 0 || !views_on_terminal).then(Vec::new),
                 signals: Rc::clone(&signals),
                 site_folder: site_folder.to_path_buf(),
                 decision: is_one_decision.then(|| decision::Decision::new(&plan, &common.system_of(&plan), state_dir)),

@@ -12,7 +12,7 @@ use crate::ui::View;
 use crate::ui::questions::QuestionRenderer;
 use crate::ui::questions::failover::remaining_changes;
 use crate::ui::questions::menus::FailedStep;
-use hawiz_core::plan::{Connection, Gate, Location, Plan, Step};
+use hawiz_core::plan::{Connection, Gate, Location, Plan, Stage, Step};
 use hawiz_core::problem::{Exit, Fatal};
 use hawiz_core::records::event::AnsweredBy;
 use hawiz_core::shell::Value;
@@ -38,6 +38,8 @@ pub(crate) struct Operator {
     pub site_folder: PathBuf,
     /// `None`: each gate is a question.
     pub decision: Option<Decision>,
+    /// The stages whose gates were asked. `None` if the screen has the headings of all stages.
+    pub asked: Option<Vec<String>>,
 }
 
 /// The operator of a run. The engine and the logins ask through it, never both at the same time.
@@ -72,6 +74,18 @@ impl Operator {
         remaining_changes(plan, current, &screen.observations).iter().map(|(step, _)| step.instance.clone()).collect()
     }
 
+    /// What precedes the title of a gate. The operator sees only the stages that ask, and how many will is not known yet.
+    fn number_of(&self, plan: &Plan, stage: &Stage) -> String {
+        match &self.asked {
+            Some(_) if self.decision.is_some() => String::new(),
+            Some(asked) => format!("{}. ", asked.iter().take_while(|id| **id != stage.id).count() + 1),
+            None => {
+                let number = plan.stages.iter().take_while(|other| other.id != stage.id).count() + 1;
+                format!("{number}/{}  ", plan.stages.len())
+            }
+        }
+    }
+
     /// Fills in the lines of a question.
     fn render_question(&self, question: &Question) -> Question {
         let whole = self.decision.as_ref().filter(|_| self.asking(question) == Asking::WholeFailover);
@@ -101,8 +115,7 @@ impl Operator {
                     let current = plan.stages.iter().position(|s| s.id == screen.stage).unwrap_or(0);
                     let mut text = match whole {
                         Some(decision) => self.renderer.failover(plan, current, observations, &decision.earlier),
-                        None if self.decision.is_some() => self.renderer.whole_gate(plan, stage, observations),
-                        None => self.renderer.gate(plan, stage, observations),
+                        None => self.renderer.gate(plan, (&self.number_of(plan, stage), stage), observations),
                     };
                     if whole.is_some() && !stage.steps.iter().any(Step::is_change) {
                         text.short.extend(self.renderer.checks_of_gate(plan, stage, observations));
@@ -262,6 +275,11 @@ impl Operator {
         }
         if let Question::Secret { name, .. } = question {
             return self.ask_secret(name);
+        }
+        if let (Question::Gate { stage, .. }, Some(asked)) = (question, &mut self.asked)
+            && !asked.contains(stage)
+        {
+            asked.push(stage.clone());
         }
         let question = self.render_question(question);
         match &question {

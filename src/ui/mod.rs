@@ -7,6 +7,7 @@
 //! [`View::resume`] after it, so that no progress line is drawn into the question.
 
 pub mod bookkeeping;
+pub mod change_lines;
 pub mod comparison;
 pub(crate) mod diff;
 pub mod json;

@@ -1,4 +1,4 @@
-//! The short form of a change or of its undo: one line with what takes effect. `v`, `-v` and `--format sh` have the whole text.
+//! The short form of a change or of its undo: one line with what takes effect. `v`, `-vv` and `--format sh` have the whole text.
 //!
 //! Invariant: a script is shortened only by leaving out comments and line breaks, unless its playbook gives a short form.
 
@@ -41,7 +41,7 @@ impl<'a> Known<'a> {
         let text = match (&step.what, self.plan.short_forms.get(&step.instance)) {
             (StepKind::Check(_), _) => return None,
             (StepKind::Manual(manual), _) => format!("by hand: {}", known_text(&manual.text, |key| self.value(key))),
-            (StepKind::Change(_), Some(given)) if given.0.iter().all(is_known) => {
+            (StepKind::Change(_), Some(given)) if !given.render().is_empty() && given.0.iter().all(is_known) => {
                 given.render_with(|key| self.value(key))
             }
             (StepKind::Change(change), _) => self.command(step, &change.run, 0)?,
@@ -227,7 +227,7 @@ pub fn beside_or_below(left: &str, command: Option<&str>, column: usize, width: 
 }
 
 /// Titles with their commands in one column, chosen so that most commands fit. Another command leaves the column
-/// instead of taking a line of its own, because the question of xCAT must fit into 24 lines.
+/// instead of taking a line of its own, because a question should fit on one screen.
 pub fn in_columns(rows: &[(String, Option<String>)], width: usize, more: &str) -> Vec<String> {
     let fits = |left: &str, command: &str, column: usize| {
         display_width(left) + 2 <= column && column + display_width(command) <= width

@@ -158,7 +158,7 @@ fn what_is_found_on_the_way_reaches_the_same_commands_in_a_run_pasted_and_on_pap
     assert_eq!(cluster.snapshot("w"), wanted);
 
     cluster.reset();
-    let page = cluster.hawiz(&["plan", "activate", "--on", "a", "--format", "md"]).exits_with(0);
+    let page = cluster.hawiz(&["plan", "activate", "--on", "a", "--format", "md", "-v"]).exits_with(0);
     let sh = |place: &str, script: &str| {
         assert!(["a", "b"].contains(&place), "`{place}` is no node");
         let mut sh = Command::new("sh");
@@ -179,7 +179,7 @@ fn an_operator_is_told_what_is_known_of_a_found_node() {
     let cluster = TestCluster::new(
         &FOUND.replace("[[activate.step]]\nname = \"On one\"", &format!("{plugs}[[activate.step]]\nname = \"On one\"")),
     );
-    let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun", "-v"]).exits_with(0);
+    let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun", "-vv"]).exits_with(0);
     let (mut answers, mut seen) = (["y", "y", "u", "y", "y"].iter(), 0);
     let ended = type_answers(&cluster, &["activate", "--on", "a"], Duration::from_secs(30), |screen| {
         let prompts = screen.matches("[?]:").count();

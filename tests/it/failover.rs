@@ -223,7 +223,7 @@ fn a_dry_run_shows_what_is_sent_to_the_fence_agent_and_asks_for_no_secret() {
     let cluster = pair(DEVICE);
     let mut args = vec!["failover", "--from", "a", "--to", "b", "--unplanned", "--dryrun"];
     cluster.hawiz(&args).exits_with(0).prints("fence_test (action=off, plug=1)");
-    args.insert(0, "-v");
+    args.insert(0, "-vv");
     let ended = cluster.hawiz_with(&args, &[("HAWIZ_SECRET_PASSWORD", "")]).exits_with(0);
     let stage =
         ended.out.split("\n2 · ").nth(1).and_then(|s| s.split("\n3 · ").next()).expect("two stages").to_string();

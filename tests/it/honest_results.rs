@@ -23,7 +23,7 @@ fn a_check_that_does_not_apply_is_skipped_in_the_dry_run_the_journal_and_the_rep
     let check = |name: &str, script: &str| format!("name = '{name}'\ncheck.sh = '{script}'");
     let (replica, disk) = (check("Replica", "echo \"not applicable: no replica\" >&2"), check("Disk", ":"));
     let cluster = TestCluster::new(&one_node(&[&replica, &disk, &step("Start", "exclusive = false")]));
-    activate(&cluster, &["--dryrun", "-v"]).exits_with(0).prints("not applicable").prints("Checks: 1 passed");
+    activate(&cluster, &["--dryrun", "-vv"]).exits_with(0).prints("not applicable").prints("Checks: 1 passed");
     let events = activate(&cluster, &["--yes", "--output", "json"]).exits_with(0).out;
     let events = events.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
     let outcomes = events

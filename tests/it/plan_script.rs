@@ -410,8 +410,13 @@ fn what_the_site_knows_of_a_found_node_is_not_asked_of_whoever_runs_the_script()
 
 #[test]
 fn a_checklist_gives_what_was_written_down_to_the_commands_that_want_it() {
-    let md =
-        String::from_utf8(render(&plan_with_captures(), None, PlanFormat::Md, &Style::plain(80, false))).expect("text");
+    let md = String::from_utf8(render(
+        &plan_with_captures(),
+        None,
+        PlanFormat::Md,
+        &Style { verbose: 1, ..Style::plain(80, false) },
+    ))
+    .expect("text");
     assert!(md.contains("  `$key_xcatmn2` = ____________________ (from its first line on xcatmn2)\n"), "{md}");
     let (_, block) = md.rsplit_once("```sh\n").expect("the last command");
     let (block, _) = block.split_once("\n  ```").expect("it ends");
@@ -440,7 +445,9 @@ fn a_block_of_a_checklist_ends_as_its_check_is_read() {
         let look = Look { reading, ..look(&format!("f() {{ return {code}; }}\nf\ntrue")) };
         let step = step("n", "p/s/c", None, "C", check("n", look));
         let plan = bare(vec![stage("p/s", "S", None, Gate::Open, vec![step])]);
-        let md = String::from_utf8(render(&plan, None, PlanFormat::Md, &Style::plain(80, false))).expect("text");
+        let md =
+            String::from_utf8(render(&plan, None, PlanFormat::Md, &Style { verbose: 1, ..Style::plain(80, false) }))
+                .expect("text");
         let (_, block) = md.rsplit_once("```sh\n").expect("the only command");
         let (block, _) = block.split_once("\n  ```").expect("it ends");
         for shell in shells() {

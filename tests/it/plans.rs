@@ -127,6 +127,7 @@ fn the_plan_and_the_checklist_name_the_announcement_after_a_split_brain() {
         for (procedure, is_named) in [("deactivate", true), ("activate", false)] {
             let out = Command::new(env!("CARGO_BIN_EXE_hawiz"))
                 .args(["--site", "examples/xcat/hawiz.toml", "plan", procedure, "--on", "xcatmn1", "--format", format])
+                .args((format == "md").then_some("-v"))
                 .current_dir(env!("CARGO_MANIFEST_DIR"))
                 .stdin(Stdio::null())
                 .output()

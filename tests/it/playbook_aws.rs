@@ -49,7 +49,7 @@ fn example(args: &[&str]) -> String {
 #[test]
 fn every_procedure_is_planned_and_prints_as_a_checklist_whose_commands_a_shell_accepts() {
     for (procedure, args) in PROCEDURES {
-        let sheet = example(&[&["plan", procedure], args, &["--format", "md"]].concat());
+        let sheet = example(&[&["plan", procedure], args, &["--format", "md", "-v"]].concat());
         let mut blocks = 0;
         for block in sheet.split("```").skip(1).step_by(2) {
             // Inside a list a fence is indented, and so is what stands in it.
@@ -153,7 +153,7 @@ fn a_site_file_of_the_first_release_is_still_in_order_with_all_its_procedures() 
 
 /// What a checklist has an operator type at this item, `part` of it: a shell's functions, and the block.
 fn checklist_block(args: &[&str], item: &str, part: &str) -> String {
-    let sheet = example(&[&["plan"], args, &["--format", "md"]].concat());
+    let sheet = example(&[&["plan"], args, &["--format", "md", "-v"]].concat());
     let code =
         |from: &str| from.split("```sh\n").nth(1).and_then(|c| c.split("```").next()).expect("a block").to_string();
     let at = sheet.find(item).unwrap_or_else(|| panic!("`{item}` is not in:\n{sheet}"));

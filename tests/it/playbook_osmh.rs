@@ -168,7 +168,8 @@ fn the_change_itself_refuses_when_the_other_station_died_after_the_check() {
     let mut site = Site::new();
     site.stations[1].die();
     wait_until("HAProxy sees that B is dead", || site.all("StationB", "0 0"));
-    let plan = site.cluster.hawiz(&["plan", "deactivate", "--on", "StationA", "--format", "md"]).exits_with(0).out;
+    let plan =
+        site.cluster.hawiz(&["plan", "deactivate", "--on", "StationA", "--format", "md", "-v"]).exits_with(0).out;
     let states: Vec<String> = testkit::checklist::changes(&plan)
         .into_iter()
         .filter(|c| c.contains("state drain") || c.contains("state maint"))
@@ -480,9 +481,9 @@ fn the_checklist_followed_by_hand_leads_to_the_same_state() {
     }
     let site = Site::new();
     let clients = Clients::start(&site);
-    follow_checklist(&site, &["plan", "deactivate", "--on", "StationA", "--format", "md"]);
+    follow_checklist(&site, &["plan", "deactivate", "--on", "StationA", "--format", "md", "-v"]);
     assert!(site.all("StationA", OUT) && site.all("StationB", IN), "{}", site.states());
-    follow_checklist(&site, &["plan", "activate", "--on", "StationA", "--format", "md"]);
+    follow_checklist(&site, &["plan", "activate", "--on", "StationA", "--format", "md", "-v"]);
     assert_eq!(site.states(), UP);
     clients.lost_none();
 }
@@ -493,7 +494,7 @@ fn on_paper_no_agent_is_set_up_without_the_install_key() {
         return;
     }
     let site = Site::new();
-    let plan = site.cluster.hawiz(&["plan", "setup", "--on", "StationA", "--format", "md"]).exits_with(0).out;
+    let plan = site.cluster.hawiz(&["plan", "setup", "--on", "StationA", "--format", "md", "-v"]).exits_with(0).out;
     let agent = testkit::checklist::changes(&plan)
         .into_iter()
         .find(|c| c.contains("ManagementAgentInstallKey"))
@@ -560,7 +561,7 @@ fn every_plan_prints_as_recorded() {
     ];
     for (name, args) in cases {
         let args: Vec<&str> = ["plan"].into_iter().chain(args.iter().copied().filter(|a| *a != "run")).collect();
-        let (code, said) = hawiz(&[&args[..], &["--format", "md"]].concat());
+        let (code, said) = hawiz(&[&args[..], &["--format", "md", "-v"]].concat());
         assert_eq!(code, 0, "{name}: {said}");
         testkit::golden(format!("osmh/{name}.md"), &without_functions(&said));
     }

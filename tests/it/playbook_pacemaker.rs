@@ -109,16 +109,35 @@ fn a_promotable_resource_is_named_in_the_words_of_each_version() {
     for (promoted, other) in [("Master", "Slave"), ("Promoted", "Unpromoted")] {
         let db = clone("db-clone", true, &[resource("db", promoted, "a"), resource("db", other, "b")]);
         let state = state(&[db, web()]);
-        assert_eq!(run(&state, &[], "_pm_has_no_promotable").0, 0);
+        assert_eq!(run(&state, &[], "_pm_promoted_on a"), (0, ",,".into()));
         for score in ["INFINITY", "2000"] {
-            let (code, said) = run(&state, &[tie("ip", "db-clone", score)], "_pm_has_no_promotable");
-            assert!(code == 1 && said.contains("promotable resource db-clone"), "{said}");
+            let ties = [tie("ip", "db-clone", score)];
+            assert_eq!(
+                ["a", "b"].map(|node| run(&state, &ties, &format!("_pm_promoted_on {node}")).1),
+                [",db-clone,", ",,"]
+            );
+            let (code, said) = run(&state, &ties, "_pm_simulate() { false; }; _pm_choose_move a");
+            assert!(code == 1 && said.contains("not known whether Pacemaker would promote"), "{said}");
         }
         // Without the scheduler, the node of the promoted instance decides.
         let standby = |node| run(&state, &[], &format!("_pm_simulate() {{ false; }}; _pm_check_others standby {node}"));
-        assert!(standby("a").0 == 1 && standby("a").1.contains("promotable resource db-clone"));
+        assert!(standby("a").0 == 1 && standby("a").1.contains("demote db-clone on a, and promote no other"));
         assert_eq!(standby("b").0, 0);
     }
+}
+
+#[test]
+fn a_ban_by_lost_connectivity_is_named_as_such() {
+    let with = |value: &str| {
+        let attribute = format!(r#"<attribute name="pingd" value="{value}" expected="2000"/>"#);
+        let ban = r#"<bans><ban id="rule" resource="web" node="b" weight="-1000000"/></bans>"#;
+        let state =
+            format!(r#"{}<node_attributes><node name="b">{attribute}</node></node_attributes>{ban}"#, state(&[web()]));
+        run(&state, &[], "_pm_spare_nodes a b").1
+    };
+    assert_eq!(with("0"), "b has lost its connectivity (pingd is 0, not 2000), so the constraint rule bans it");
+    assert!(with("1000").starts_with("b has lost a part of its connectivity"));
+    assert_eq!(with("2000"), "b is banned by the constraint rule");
 }
 
 #[test]

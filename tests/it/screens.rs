@@ -68,15 +68,15 @@ fn a_change_that_is_done_until_an_earlier_one_runs_is_shown_as_conditional() {
 #[test]
 fn a_result_mentions_the_listed_changes_that_were_not_made() {
     let keep = "[[activate.step]]\nname = 'Keep'\nrun.sh = ':'\ndone.sh = ':'\nundo.none = 'no'\n";
-    for (step, totals) in [("", "3 changes"), (keep, "3 changes (1 more not needed)")] {
+    for (step, totals) in [("", "3 changes"), (keep, "3 changes (no others were needed)")] {
         let cluster = pair("");
         cluster.playbook(&format!("{PLAYBOOK}{step}"));
         let said = answering(&cluster, &["failover"], b"y\r").exits_with(0).prints(totals);
-        assert_eq!(said.out.contains("more not needed"), !step.is_empty(), "{}", said.out);
+        assert_eq!(said.out.contains("no others were needed"), !step.is_empty(), "{}", said.out);
         // Here each stage has a question of its own.
         cluster.hawiz(&["deactivate", "--on", "b", "--yes"]).exits_with(0);
         let said = answering(&cluster, &["activate", "--on", "a"], b"y\r").exits_with(0);
-        assert_eq!(said.out.contains("more not needed"), !step.is_empty(), "{}", said.out);
+        assert_eq!(said.out.contains("no others were needed"), !step.is_empty(), "{}", said.out);
     }
 }
 
@@ -128,7 +128,9 @@ fn the_lines_of_checks_fit_the_terminal() {
     cluster.playbook(&format!(
         "{PLAYBOOK}[[activate.step]]\nname = '{title}'\ncheck.sh = 'test -e \"$w/$node/active\"'\n"
     ));
-    let said = on_terminal(&cluster, &["check", "failover", "--color", "never"]).exits_with(0).prints("a very long");
+    let said =
+        on_terminal(&cluster, &["check", "failover", "-v", "--color", "never"]).exits_with(0).prints("a very long");
+    on_terminal(&cluster, &["check", "failover"]).exits_with(0).prints("The failover will make 1 more check");
     assert!(said.out.lines().all(|line| line.trim_end().chars().count() <= 100), "{}", said.out);
 }
 

@@ -78,7 +78,7 @@ fn a_plan_is_read_in_the_language_asked_for_and_what_it_lacks_in_its_own() {
             .exits_with(0)
             .out
     };
-    for text in [plan(&["-v"]), plan(&["--format", "md"]), plan(&["--format", "sh"])] {
+    for text in [plan(&["-v"]), plan(&["--format", "md"]), plan(&["--format", "md", "-v"]), plan(&["--format", "sh"])] {
         for words in ["Две лавки", "Открыть: oven", "Кто пекарь?", "Разжечь oven на a", "Sweep"]
             .into_iter()
             .chain(["На улице Baker Street.", "прогорит сама"])
@@ -90,7 +90,7 @@ fn a_plan_is_read_in_the_language_asked_for_and_what_it_lacks_in_its_own() {
         }
     }
     // What is learnt on the way: as a name on paper, as the value where the script runs.
-    assert!(plan(&["--format", "md"]).contains("Сказать: $baker"));
+    assert!(plan(&["--format", "md", "-v"]).contains("Сказать: $baker"));
     assert!(plan(&["--format", "sh"]).contains(r#"'Сказать: '"${baker-\$baker}""#));
     assert!(plan(&["--format", "md"]).contains("Хлеб для a, b."));
     let sell = cluster.hawiz(&["plan", "sell", "--on", "a", "--set", "unit=oven", "--lang", "ru"]).exits_with(0);

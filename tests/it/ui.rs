@@ -140,7 +140,8 @@ fn a_dry_run_prints_every_check_command_and_undo() {
     golden("dry-80.txt", &text(Some(&looks), Style::plain(80, false)));
     golden("dry-40.txt", &text(Some(&looks), Style::plain(40, false)));
     golden("dry-80-ascii.txt", &text(Some(&looks), Style::plain(80, true)));
-    golden("dry-80-verbose.txt", &text(Some(&looks), Style { verbose: 1, ..Style::plain(80, false) }));
+    golden("dry-80-checks.txt", &text(Some(&looks), Style { verbose: 1, ..Style::plain(80, false) }));
+    golden("dry-80-verbose.txt", &text(Some(&looks), Style { verbose: 2, ..Style::plain(80, false) }));
     golden("plan-80.txt", &text(None, Style::plain(80, false)));
     let t = summarize(&plan(), Some(&looks));
     assert_eq!((t.changes, t.passed, t.refused, t.unproven, t.ready()), (5, 5, 0, 1, false), "{t:?}");
@@ -148,10 +149,10 @@ fn a_dry_run_prints_every_check_command_and_undo() {
 
 #[test]
 fn the_plan_can_be_ticked_off_on_paper() {
-    golden(
-        "plan.md",
-        &String::from_utf8(render(&plan(), None, PlanFormat::Md, &Style::plain(80, false))).expect("UTF-8"),
-    );
+    for (name, verbose) in [("checklist.md", 0), ("plan.md", 1)] {
+        let style = Style { verbose, ..Style::plain(80, false) };
+        golden(name, &String::from_utf8(render(&plan(), None, PlanFormat::Md, &style)).expect("UTF-8"));
+    }
 }
 
 #[test]
@@ -174,7 +175,7 @@ fn a_gate_says_what_was_seen_and_what_will_be_done_in_sixteen_lines() {
     for width in [80, 40] {
         let drawer = QuestionRenderer { width, ascii: false };
         for stage in &plan.stages {
-            let drawn = drawer.gate(&plan, stage, &looks);
+            let drawn = drawer.gate(&plan, ("1. ", stage), &looks);
             out.push_str(&format!("##### {} at {width}\n{}\n", stage.id, drawn.short.join("\n")));
             if width == 80 {
                 assert!(drawn.short.len() <= 16, "{:#?}", drawn.short);
@@ -194,8 +195,9 @@ fn what_an_earlier_invocation_did_is_no_change_at_the_gate_of_a_resumed_run() {
     let (step, title) = ("activate/address/add@xcatmn2", "Add 10.5.106.7/8 to eth0");
     let plan = plan();
     let stage = plan.stages.iter().find(|s| s.id == "activate/address").expect("the stage is there");
-    let drawn =
-        |looks: &Observations| QuestionRenderer { width: 80, ascii: false }.gate(&plan, stage, looks).short.join("\n");
+    let drawn = |looks: &Observations| {
+        QuestionRenderer { width: 80, ascii: false }.gate(&plan, ("1. ", stage), looks).short.join("\n")
+    };
     assert!(drawn(&looks).contains("ip addr add"), "{}", drawn(&looks));
     let done = Event::StepFinished {
         step: step.into(),
@@ -232,10 +234,9 @@ fn a_gate_of_very_many_changes_still_shows_the_point_of_no_return() {
         change("gone", "wipe", hawiz_core::plan::Undo::NoReturn("the data is gone".into())),
     ));
     let plan = bare(vec![stage("p/s", "Many", None, hawiz_core::plan::Gate::Type("xcatmn2".into()), steps)]);
-    let drawn = QuestionRenderer { width: 80, ascii: true }.gate(&plan, &plan.stages[0], &seen());
-    assert!((14..=16).contains(&drawn.short.len()), "{:#?}", drawn.short);
-    assert!(drawn.short.iter().any(|l| l.contains("POINT OF NO RETURN: Wipe: the data is gone")));
-    assert!(drawn.short.iter().any(|l| l.contains("more changes: v shows all")));
+    let drawn = QuestionRenderer { width: 80, ascii: true }.gate(&plan, ("1. ", &plan.stages[0]), &seen());
+    assert_eq!(drawn.short.iter().filter(|line| line.starts_with("  -> ")).count(), 101, "{:#?}", drawn.short);
+    assert_eq!(drawn.short.last().unwrap(), "  POINT OF NO RETURN: Wipe: the data is gone");
     assert!(drawn.short.iter().any(|l| l.contains("101 changes, 100 can be undone")));
 }
 
@@ -256,7 +257,7 @@ fn a_gate_promises_a_change_with_a_condition_only_if_that_is_true() {
     let plan = bare(vec![stage("p/s", "Names", None, Gate::Ask, vec![rename])]);
     let drawn = |answer| {
         let looks = with_condition("p/s/x@xcatmn2", answer);
-        QuestionRenderer { width: 80, ascii: true }.gate(&plan, &plan.stages[0], &looks).short.join("\n")
+        QuestionRenderer { width: 80, ascii: true }.gate(&plan, ("1. ", &plan.stages[0]), &looks).short.join("\n")
     };
     assert!(drawn(None).contains("Restore the name, if needed"), "{}", drawn(None));
     assert!(drawn(None).contains("At most 1 change, can be undone"), "{}", drawn(None));

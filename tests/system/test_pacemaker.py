@@ -147,10 +147,10 @@ def test_a_group_that_would_move_back_is_kept_away_by_standby(pair: Pair) -> Non
     source, target = pair.roles()
     pair.add("resources", DUMMY.format("mail"))
     pair.run(f"crm_resource --move --resource mail --node {source} || :")
-    pair.add("constraints", f'<rsc_location id="cli-prefer-web" rsc="web" node="{source}" score="INFINITY"/>')
+    pair.add("constraints", f'<rsc_location id="at-home" rsc="web" node="{source}" score="INFINITY"/>')
     before = pair.constraints()
     said = pair.hawiz(0, "failover", "--to", target)
-    assert said.index(f"{source} stays on standby") < said.index("[y]es") and "cli-prefer-web" in said
+    assert said.index(f"{source} stays on standby") < said.index("[y]es") and "at-home" in said
     assert (pair.place_of("webapp"), pair.constraints()) == (target, before)
     said = pair.hawiz(0, "run", "back", "--on", source)
     assert said.index(f"will then move web from {target} to {source}") < said.index("[y]es")
@@ -240,17 +240,46 @@ def test_a_group_that_starts_on_neither_node_is_called_down(picky: Pair) -> None
     assert "hawiz" not in picky.constraints()
 
 
-def test_a_promotable_resource_is_refused_before_any_change(pair: Pair) -> None:
+def promoted_on(pair: Pair) -> str:
+    xml = pair.run("crm_mon --one-shot --output-as=xml")
+    return re.search(r'<resource id="db"[^>]* role="Promoted"[^>]*>\s*<node name="(\w+)"', xml)[1]
+
+
+@pytest.mark.parametrize("score", ["INFINITY", "2000"])
+def test_a_promotable_resource_moves_with_the_group_if_its_agent_allows_that(pair: Pair, score: str) -> None:
     pair.add("resources", DATABASE)
-    pair.add(
-        "constraints",
-        '<rsc_colocation id="tie" rsc="web" with-rsc="db-clone" with-rsc-role="Promoted" score="INFINITY"/>',
-    )
+    tie = f'<rsc_colocation id="tie" rsc="web" with-rsc="db-clone" with-rsc-role="Promoted" score="{score}"/>'
+    pair.add("constraints", tie)
+    source, target = pair.roles()
+    assert promoted_on(pair) == source
+    pair.hawiz(0, "status")
+    said = pair.hawiz(0, "failover")
+    assert said.index(f"demote db-clone on {source} and promote it on {target}") < said.index("[y]es")
+    assert (pair.place_of("webapp"), promoted_on(pair)) == (target, target) and "on standby until" not in said
+    pair.hawiz(0, "status")
+    pair.run(f"crm_attribute --node {source} --lifetime reboot --name master-db --update -1000")
     before = pair.run("cibadmin --query --scope configuration")
-    for words in (("failover",), ("run", "drain", "--on", pair.roles()[0])):
+    for words in (("failover",), ("run", "drain", "--on", target)):
         refused = pair.console.read(*words, "--yes")
-        assert refused.code == NOT_READY and "db-clone" in str(refused.documents)
+        assert refused.code == NOT_READY and "promot" in str(refused.documents)
+    assert f"db has the promotion score -1000 on {source}" in pair.hawiz(NOT_READY, "status")
     assert pair.run("cibadmin --query --scope configuration") == before
+
+
+def test_the_constraints_of_earlier_moves_are_removed(pair: Pair) -> None:
+    source, target = pair.roles()
+    before = pair.constraints()
+    pair.add("constraints", f'<rsc_location id="cli-prefer-web" rsc="web" node="{source}" score="INFINITY"/>')
+    assert "hawiz run clear" in pair.hawiz(NOT_READY, "status")
+    said = pair.hawiz(0, "failover")
+    assert said.index("cli-prefer-web") < said.index("[y]es") and "on standby until" not in said
+    assert (pair.place_of("webapp"), pair.constraints()) == (target, before)
+    pair.run(f"crm_resource --ban --resource web --node {source}")
+    for command in ("status", "failover"):
+        assert "hawiz run clear" in pair.hawiz(NOT_READY, command)
+    pair.hawiz(0, "run", "clear")
+    assert (pair.place_of("webapp"), pair.constraints()) == (target, before)
+    pair.hawiz(0, "status")
 
 
 def test_another_resource_that_a_drain_stops_is_named(picky: Pair) -> None:

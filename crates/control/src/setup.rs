@@ -1,5 +1,4 @@
-//! Decides what `setup all` does: which node becomes active, which runs follow, and which of those need a separate
-//! confirmation.
+//! Decides what `setup all` does: which node becomes active, and which runs follow.
 //!
 //! Invariant: once hawiz has activated a node, `setup all` leaves the resolution of a split brain to the operator.
 
@@ -136,9 +135,10 @@ impl Proposal {
         known(self).or_else(|| of_others.find(|node| self.nodes.iter().any(|own| own == node)))
     }
 
-    /// The one question does not cover a run that disturbs the active node.
-    pub fn needs_own_question(&self, node: &str, active: &str) -> bool {
-        node == active && self.previews.iter().any(|it| it.node == node && (it.stops || it.interrupts_service))
+    /// Whether the run on this node would stop or restart a service that it has now.
+    pub fn interrupts(&self, active: &str) -> bool {
+        self.situation.holders().contains(&active)
+            && self.previews.iter().any(|it| it.node == active && (it.stops || it.interrupts_service))
     }
 
     pub fn role_changes(&self, active: &str, preview: Previewer) -> Result<RoleChanges, Fatal> {
@@ -270,12 +270,12 @@ mod tests {
     }
 
     #[test]
-    fn only_an_interruption_of_the_active_node_needs_its_own_question() {
+    fn only_a_node_that_serves_is_interrupted() {
         let mut it = proposal("A-", true);
         it.previews[0].warnings.push("the project listens only at 127.0.0.1".into());
-        assert!(!it.needs_own_question("a", "a"));
+        assert!(!it.interrupts("a"));
         it.previews.iter_mut().for_each(|preview| preview.interrupts_service = true);
-        assert_eq!(["a", "b"].map(|node| it.needs_own_question(node, "a")), [true, false]);
+        assert_eq!(["a", "b"].map(|node| it.interrupts(node)), [true, false]);
     }
 
     #[test]

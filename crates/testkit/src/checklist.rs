@@ -1,4 +1,4 @@
-//! Executes a printed checklist (`--format md`) exactly as an operator would who has only the page.
+//! Executes a printed checklist (`--format md -v`) exactly as an operator would who has only the page.
 //!
 //! The checklist is for the day on which hawiz is not available, so it must lead to the same state.
 //! Each code block is run by `sh` on the host that the page names, in the order of the page; the
@@ -97,7 +97,7 @@ fn read(md: &str) -> Page {
     });
     let mut page = Page { head: head(md), chosen: chosen.collect(), stages: Vec::new() };
     let (mut label, mut not) = (String::new(), false);
-    let mut lines = md.lines();
+    let mut lines = md.lines().take_while(|line| *line != "## Definitions");
     while let Some(line) = lines.next() {
         let bare = line.trim();
         if let Some(fence) = bare.strip_suffix("sh").filter(|f| f.len() > 2 && f.bytes().all(|b| b == b'`')) {

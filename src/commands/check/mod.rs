@@ -15,9 +15,8 @@ use crate::runner::readiness::{nodes, observations, read_only_fleet};
 use crate::runner::reading::Reading;
 use crate::runner::roles::Contact;
 use crate::runner::series::print_heading;
-use crate::ui::labels::title;
 use crate::ui::layout::{count, wrap_indented};
-use crate::ui::plan::status::{PlanSummary, StepStatus, step_status};
+use crate::ui::plan::summarize;
 use crate::ui::plan::{PlanFormat, render};
 use crate::ui::{Emphasis, Observations, Style};
 use hawiz_control::needs::Lacks;
@@ -28,9 +27,6 @@ use hawiz_core::problem::{Exit, Fatal};
 use hawiz_engine::inspect::{InspectOptions, Inspection};
 use readiness::Examination;
 use std::path::Path;
-
-/// More checks that are possible only during the run are counted.
-const MAX_LATER: usize = 6;
 
 pub(super) fn run(
     site: &LoadedSite,
@@ -198,7 +194,7 @@ fn note_no_roles(system: &System, state_dir: &Path) {
     }
 }
 
-/// The checks of a plan with changes, in a few lines: how many are true, and which are possible only during
+/// The checks of a plan with changes, in a few lines: how many are true, and how many are possible only during
 /// the run. The others are named with the verdict.
 fn summary(plan: &Plan, inspection: &Inspection, observations: &Observations, style: &Style) -> String {
     let symbols = style.symbols();
@@ -213,29 +209,10 @@ fn summary(plan: &Plan, inspection: &Inspection, observations: &Observations, st
         let passed = count(inspection.passed as usize, "check passed", "checks passed");
         lines.push(format!("  {} {passed}", style.paint(Emphasis::Good, symbols.yes)));
     }
-    let later = checks_during_run(plan, observations);
+    let later = summarize(plan, Some(observations)).not_yet;
     let run = if plan.failover.is_some() { "failover" } else { "run" };
-    for title in later.iter().take(MAX_LATER) {
-        lines.push(format!("  {} The {run} will check: {}", symbols.not_yet, escape_line(title)));
-    }
-    if later.len() > MAX_LATER {
-        let more = count(later.len() - MAX_LATER, "more check", "more checks");
-        lines.push(format!("  {} The {run} will make {more}", symbols.not_yet));
+    if later > 0 {
+        lines.push(format!("  {} The {run} will make {}", symbols.not_yet, count(later, "more check", "more checks")));
     }
     lines.iter().flat_map(|line| wrap_indented(line, style.line_width())).map(|line| line + "\n").collect()
-}
-
-/// The titles of the checks that can only be true after a change.
-fn checks_during_run(plan: &Plan, observations: &Observations) -> Vec<String> {
-    let (early, mut summary, mut changed) = (plan.preflight_set(), PlanSummary::default(), false);
-    let mut titles = Vec::new();
-    for step in plan.steps() {
-        let state = step_status(step, Some(observations), changed && !early.has(step));
-        summary.count(step, &state, &mut changed);
-        let title = title(&step.title, plan, Some(observations));
-        if state == StepStatus::NotYet && !step.is_change() && !titles.contains(&title) {
-            titles.push(title);
-        }
-    }
-    titles
 }

@@ -63,20 +63,35 @@ impl NewSite {
         self.inputs.iter().find(|input| input.name == name).map(|input| input.value.as_str())
     }
 
-    /// `HOST[:PORT]` of a service whose port is a usual one of HTTP. Other servers may take a request for data.
+    /// The address and the port of the web server in a group of Pacemaker.
+    fn web_server_of_group(&self) -> Option<(&str, u16)> {
+        let group = self.input("group").filter(|_| self.playbook == super::pacemaker::PLAYBOOK)?;
+        let listeners = self.nodes.iter().flat_map(|(_, facts)| facts.of_unit("web", group));
+        listeners
+            .filter_map(|text| text.split_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?))))
+            .min()
+    }
+
+    /// `HOST[:PORT]` of a web server, or of a service whose port is a usual one of HTTP. Other servers may take a request for data.
     fn web_address(&self) -> Option<String> {
-        let host = self.input("vip").or(self.input("dns_name")).filter(|host| !host.contains(':'))?;
-        match self.input("port").filter(|_| self.playbook == super::SERVICE)?.parse().ok()? {
-            80 => Some(format!("http://{host}")),
-            443 => Some(format!("https://{host}")),
-            8443 => Some(format!("https://{host}:8443")),
-            port @ (3000 | 5000 | 8000..=9099) => Some(format!("http://{host}:{port}")),
-            _ => None,
-        }
+        let of_service = || {
+            let host = self.input("vip").or(self.input("dns_name")).filter(|host| !host.contains(':'))?;
+            let port = self.input("port").filter(|_| self.playbook == super::SERVICE)?.parse().ok()?;
+            matches!(port, 80 | 443 | 3000 | 5000 | 8000..=9099).then_some((host, port))
+        };
+        Some(match self.web_server_of_group().or_else(of_service)? {
+            (host, 80) => format!("http://{host}"),
+            (host, 443) => format!("https://{host}"),
+            (host, 8443) => format!("https://{host}:8443"),
+            (host, port) => format!("http://{host}:{port}"),
+        })
     }
 
     fn fetch(&self, url: &str) -> Option<Page> {
-        let mut page = self.nodes.iter().find_map(|(_, facts)| fetch(url, facts.own_address()?))?;
+        // The server of a group may listen only at the group's address.
+        let of_group = self.web_server_of_group().map(|(address, _)| address);
+        let own = self.nodes.iter().filter_map(|(_, facts)| facts.own_address());
+        let mut page = of_group.into_iter().chain(own).find_map(|address| fetch(url, address))?;
         page.title.take_if(|title| self.nodes.iter().any(|(_, facts)| title.contains(&facts.host)));
         Some(page)
     }
@@ -95,8 +110,9 @@ pub(super) fn ask(form: &mut Form, new: &NewSite) -> Result<String, Fatal> {
     // No input of a playbook can have this name.
     let (name, prompt) = ("service-check", "URL or HOST:PORT that answers if it works (`none`: no check)");
     let found = new.first_page();
-    let question =
-        Question { name, prompt, default: Some("none"), found: found.as_ref().map(|page| page.url.as_str()) };
+    let port = new.web_server_of_group().map(|(address, port)| format!("{address}:{port}"));
+    let proposed = found.as_ref().map(|page| &page.url).or(port.as_ref());
+    let question = Question { name, prompt, default: Some("none"), found: proposed.map(String::as_str) };
     let check = form.ask(question, |text| match text.rsplit_once(':') {
         _ if matches!(text, "" | "none") => Ok(None),
         _ if text.starts_with("http://") || text.starts_with("https://") => Ok(Some(("url", text.to_string()))),

@@ -21,7 +21,7 @@ pub(super) fn playbooks(all: &[Facts]) -> Vec<String> {
         return vec![super::pacemaker::PLAYBOOK.into()];
     }
     // These bring their own database and services.
-    if let Some(whole) = names.iter().find(|name| ["xcat", "brest"].contains(&name.as_str())) {
+    if let Some(whole) = names.iter().find(|name| ["xcat", "brest", "osmh"].contains(&name.as_str())) {
         return vec![whole.clone()];
     }
     names.sort();
@@ -112,10 +112,14 @@ fn of_network(vip: &str, all: &[&Facts]) -> Option<[String; 4]> {
     })
 }
 
+pub(super) fn is_in_network_of(address: &str, facts: &Facts) -> bool {
+    of_network(address, &[facts]).is_some()
+}
+
 /// Whether the nodes have no IPv4 network in common, so that no address can move between them.
 pub(super) fn are_apart(all: &[Facts]) -> bool {
     let known = Vec::from_iter(all.iter().filter(|facts| !facts.addresses.is_empty()));
-    let is_in_all = |address: &String| known.iter().all(|facts| of_network(address, &[facts]).is_some());
+    let is_in_all = |address: &String| known.iter().all(|facts| is_in_network_of(address, facts));
     known.first().is_some_and(|first| !first.addresses.iter().any(|(_, address, _)| is_in_all(address)))
         && known.len() > 1
 }

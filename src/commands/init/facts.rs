@@ -60,6 +60,7 @@ pub(super) struct Facts {
     /// Kind, subject and value. The subject is a unit, the folder of a Compose project, or an address:
     /// - of a unit or project: a `job`, another unit that it `needs`, a `local` port, `guarded`, or `client` of a database on its node;
     /// - of a virtual IP: its `owner`, the name of a boot guard;
+    /// - of a group of Pacemaker: a `cluster_member`, or the `web` server's `ADDRESS:PORT`;
     /// - of the node, with the subject `-`: a `mount` point, a `page` of a web server, or the folder of a `project`.
     pub traits: Vec<[String; 3]>,
     pub claims: Vec<Claim>,

@@ -176,7 +176,23 @@ if command -v crm_mon >/dev/null && { cluster_xml >/dev/null 2>&1 || systemctl -
   say server pacemaker -
   timeout 10 crm_node --name 2>/dev/null </dev/null | sed 's/^/value cluster_name /'
   cluster_xml 2>/dev/null | tags node "type name" | sed -n 's/^member /value cluster_node /p'
-  _pm_services 2>/dev/null | awk '$4 == "group" || $4 == "primitive" { print "trait cluster_member", $1, $2 }'
+  services=$(_pm_services 2>/dev/null) || :
+  say "$services" | awk '$4 == "group" || $4 == "primitive" { print "trait cluster_member", $1, $2 }'
+  # Where a group has a web server: its address, with each port of that server on this node.
+  web='(httpd|apache2?|nginx|lighttpd|caddy)'
+  for service in $(say "$services" | awk -v "web=:$web(@.*|[.]service)?\$" '$5 ~ web && !seen[$1]++ { print $1 }'); do
+    address=$(_pm_addresses_of "$(say "$services" | sed -n "s/^$service //p")" 2>/dev/null | awk '$2 !~ /:/ { print $2; exit }')
+    ss -ltnpH 2>/dev/null | awk -v "web=\"$web[^\"]*\"" -v "service=$service" -v "at=$address" '
+      at != "" && $0 ~ web && $4 !~ /^(127[.]|\[::1\])/ { sub(/.*:/, "", $4); print "trait web", service, at ":" $4 }' | sort -u
+  done
+fi
+# A management station of OS Management Hub, or a HAProxy that forwards to Oracle's ports.
+if [ -e /opt/oracle/mgmt_agent/plugins/osmh/stateDir/station-setup.sh ] ||
+  [ "$(ss -ltnpH 'sport = :16080 or sport = :17080 or sport = :17443' 2>/dev/null | grep -vc '"haproxy"')" -gt 1 ]; then
+  say trait station - yes
+  say server osmh -
+elif grep -qsE '^[[:space:]]*server[[:space:]][^#]*:17(080|443)([[:space:]]|$)' /etc/haproxy/haproxy.cfg; then
+  say server osmh -
 fi
 if command -v brestcloud-raft-configure >/dev/null; then say server brest -; fi
 if [ -x /opt/xcat/bin/lsxcatd ]; then

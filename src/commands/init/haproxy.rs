@@ -15,7 +15,7 @@ use std::net::ToSocketAddrs;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-const GROUP: &str = "lb";
+pub(super) const GROUP: &str = "lb";
 /// Each has the inputs `…_port` and `…_backend`. Oracle's ports ascend in this order.
 const SERVICES: [&str; 3] = ["proxy", "http", "https"];
 
@@ -40,6 +40,13 @@ pub(super) fn script_for(node: &NodeAnswer) -> String {
 
 fn is_balancer(node: &NodeAnswer) -> bool {
     node.group.as_deref() == Some(GROUP)
+}
+
+/// Whether a playbook with these groups has load balancers, and this node has a HAProxy but no station.
+pub(super) fn is_only_balancer(groups: &[&str], facts: &Facts) -> bool {
+    groups.contains(&GROUP)
+        && values(facts, "haproxy_backend").next().is_some()
+        && facts.of_kind("station").next().is_none()
 }
 
 fn values<'f>(facts: &'f Facts, name: &'f str) -> impl Iterator<Item = &'f str> {

@@ -10,7 +10,7 @@
   sections=$(printf '%s\n' "$text" | _haproxy_sections)
   config=$(printf '%s\n' "$files" | head -n 1)
   case $config in /proc/*) config=$(readlink -f "$config") ;; esac
-  printf 'value\thaproxy_config\t%s\n' "$config"
+  printf 'value\thaproxy_config\t%s\nvalue\tlb_kind\thaproxy\n' "$config"
   printf '%s\n' "$sections" | awk '$1 == "socket" { print "value\thaproxy_socket\t" $2, $3 }'
   # Only the process knows the servers of a template, and the addresses that it has resolved.
   routes=

@@ -149,6 +149,7 @@ fn ask_site(form: &mut Form, contacts: &mut Contacts, site_path: &Path) -> Resul
         NewSite { playbook: what.into(), path, text, inputs, nodes, database, ..NewSite::default() }
     };
     refuse_managed(&new)?;
+    nodes::give_own_address(&mut new.nodes, &Vec::from_iter(new.inputs.iter().map(|input| input.value.as_str())));
     new.check = check::ask(form, &new)?;
     let is_open = || parse(&new.path, &new.text).is_ok_and(|playbook| !playbook.is_exclusive());
     // Pacemaker has its own fence devices.

@@ -29,6 +29,8 @@ pub(super) struct NodeAnswer {
     pub own_state: bool,
     /// For a login without root: its home, which gets that folder.
     pub home: Option<String>,
+    /// For this machine: the address at which other hosts reach it.
+    pub own_address: Option<String>,
     pub vars: Vec<(String, String)>,
 }
 
@@ -99,6 +101,7 @@ impl NodeAnswer {
             identity: None,
             own_state: false,
             home: None,
+            own_address: None,
             vars: Vec::new(),
         }
     }
@@ -268,6 +271,8 @@ pub(super) fn ask(
         let prompt = "The nodes: --node NAME=HOST for each";
         let question = Question { name: "nodes", prompt, default: local.as_deref(), found: None };
         let nodes = form.ask(question, |text| parse_list(text, groups, contacts.least))?;
+        // A node that was asked before it had its group has not told of its HAProxy.
+        contacts.known.retain(|(_, facts)| !super::haproxy::is_only_balancer(groups, facts));
         let facts = match form.is_interactive() {
             true => contacts.facts(&nodes)?,
             // What is found could only be shown on a terminal.
@@ -276,7 +281,16 @@ pub(super) fn ask(
         return Ok(finish(nodes, facts));
     }
     let mut nodes = contacts.ask_main(form)?;
-    for group in groups.iter().skip(1) {
+    // The operator may have named a load balancer with the others, before the playbook was known.
+    let balancers = contacts.known.extract_if(.., |(_, facts)| super::haproxy::is_only_balancer(groups, facts));
+    for (way, _) in Vec::from_iter(balancers) {
+        nodes
+            .iter_mut()
+            .filter(|node| node.way == way)
+            .for_each(|node| node.group = Some(super::haproxy::GROUP.into()));
+    }
+    let named = Vec::from_iter(nodes.iter().filter_map(|node| node.group.clone()));
+    for group in groups.iter().skip(1).filter(|group| named.iter().all(|named| named != *group)) {
         let prompt = format!("The nodes of the group `{group}`, with commas between them (Enter: none)");
         let parse = |text: &str| text.split(',').filter(|_| !text.is_empty()).map(Way::parse).collect();
         let ways: Vec<Way> = form.ask(Question { prompt: &prompt, ..Question::default() }, parse)?;
@@ -326,6 +340,22 @@ pub(super) fn ask_those_without_login(nodes: &mut [(NodeAnswer, Facts)], folder:
         *facts = facts::collect(std::slice::from_ref(node), folder, false)?.pop().unwrap_or_default();
     }
     Ok(())
+}
+
+/// Gives this machine an address instead of `local = true`, so that the site file works on every host. It is one in the network of another
+/// node, if there is one. `moving`: the values of the inputs. hawiz needs root to act without `become` on the node at which it runs.
+pub(super) fn give_own_address(nodes: &mut [(NodeAnswer, Facts)], moving: &[&str]) {
+    let others = nodes.iter().filter(|(node, _)| matches!(node.way, Way::Ssh { .. }));
+    let others = Vec::from_iter(others.map(|(_, facts)| facts.clone()));
+    let Some((node, facts)) = nodes.iter_mut().find(|(node, _)| node.way == Way::Local && !node.own_state) else {
+        return;
+    };
+    let is_near = |address: &&str| others.iter().any(|other| super::detected::is_in_network_of(address, other));
+    let own = facts.own_address().into_iter().chain(facts.addresses.iter().map(|(_, address, _)| address.as_str()));
+    let own = Vec::from_iter(own.filter(|address| !moving.contains(address)));
+    let usual = facts.own_address().filter(|address| own.contains(address));
+    node.own_address = own.into_iter().find(is_near).or(usual).filter(|_| !others.is_empty()).map(String::from);
+    node.vars.retain(|(name, value)| name != "address" || Some(value) != node.own_address.as_ref());
 }
 
 /// What speaks against an address as the one that moves.
@@ -401,6 +431,22 @@ mod tests {
         assert_eq!(recorded_names(&[with("b", "b"), with("a", "b")]), [Some("b"), Some("a")]);
         assert_eq!(recorded_names(&[with("b", "a"), Facts::default()]), [Some("b"), Some("a")]);
         assert_eq!(recorded_names(&[with("b", "b"), Facts::default()]), [Some("b"), None]);
+    }
+
+    #[test]
+    fn this_machine_gets_its_address_in_the_network_of_the_other_node() {
+        let node = |way: &str, addresses: &[&str]| {
+            let addresses = addresses.iter().map(|it| ("eth0".into(), it.to_string(), "24".into())).collect();
+            (NodeAnswer::new("n".into(), Way::parse(way).unwrap()), Facts { addresses, ..Facts::default() })
+        };
+        let address = |own: &[&str], other: &str| {
+            let mut nodes = [node("local", own), node(other, &["192.0.2.2"])];
+            give_own_address(&mut nodes, &["192.0.2.10"]);
+            nodes[0].0.own_address.clone()
+        };
+        assert_eq!(address(&["198.51.100.1", "192.0.2.10", "192.0.2.1"], "b").as_deref(), Some("192.0.2.1"));
+        assert_eq!(address(&["198.51.100.1"], "b").as_deref(), Some("198.51.100.1"));
+        assert_eq!([address(&["192.0.2.10"], "b"), address(&["192.0.2.1"], "docker exec -i b sh")], [None, None]);
     }
 
     #[test]

@@ -217,6 +217,9 @@ fn proposal(name: &str, input: &Input, nodes: &[(NodeAnswer, Facts)]) -> Option<
             let moved = facts.flat_map(|facts| facts.free_addresses()).map(|(_, address, _)| address);
             reported.map(|(_, value)| value).chain(moved).next().cloned()
         }
+        InputKind::Choice => {
+            facts.flat_map(|facts| &facts.values).find(|(known, _)| known == name).map(|(_, value)| value.clone())
+        }
         InputKind::Text if name.ends_with("_if") || name.ends_with("nic") || name.ends_with("dev") => {
             facts.find_map(|facts| facts.interface().map(String::from))
         }

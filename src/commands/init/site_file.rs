@@ -92,16 +92,17 @@ pub(super) fn nodes_text(nodes: &[NodeAnswer]) -> String {
     for node in nodes {
         let name = if node.name.contains('.') { toml_text(&node.name) } else { node.name.clone() };
         out += &format!("\n[nodes.{name}]\n");
+        let address = |host: &str| {
+            with_comment(&format!("address = {}", toml_text(host)), "the node's own address, not the virtual IP")
+        };
         match &node.way {
+            Way::Local if let Some(own) = &node.own_address => out += &address(own),
             Way::Local => {
                 out += "local   = true                       # this machine; use `address` in a copy on another host\n"
             }
             Way::Via(argv) => out += &format!("via     = {}\n", toml_list(argv)),
             Way::Ssh { user, host, port } => {
-                out += &with_comment(
-                    &format!("address = {}", toml_text(host)),
-                    "the node's own address, not the virtual IP",
-                );
+                out += &address(host);
                 out += &user.iter().map(|user| format!("user    = {}\n", toml_text(user))).collect::<String>();
                 out += &port.iter().map(|port| format!("port    = {port}\n")).collect::<String>();
             }

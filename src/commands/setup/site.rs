@@ -1,7 +1,7 @@
 //! `hawiz setup all` on a terminal, or with `--finish`: from the nodes as they are to a site that can fail over.
 //!
 //! Invariant: it starts only ordinary runs, those that [`hawiz_control::setup`] proposes.
-//! Invariant: the one question answers no typed gate, no repair of a server, and no run that disturbs the active node.
+//! Invariant: the one question answers no typed gate and no repair of a server. It says so if a run interrupts the service.
 
 use crate::cli::{AnswerArgs, FailoverArgs, OutputArg, RunArgs};
 use crate::console::{CommandResult, is_interactive, print_wrapped, warn};
@@ -164,6 +164,9 @@ fn show(system: &System, proposal: &mut Proposal, active: &str, args: &RunArgs) 
     );
     print_list(&system.common, "Then:", &later);
     print_unlikely_changes(&system.common, proposal.previews.iter().chain(&activation));
+    if proposal.interrupts(active) {
+        print_wrapped(&format!("warning: these changes interrupt the service on {active}"));
+    }
     let is_needed = !later.is_empty() || proposal.previews.iter().any(|preview| !preview.changes.is_empty());
     // An adoption asks for less than `setup`, so the check afterwards may still miss something.
     match proposal.procedure {
@@ -183,8 +186,7 @@ fn carry_out(
     agreed: &RunArgs,
 ) -> CommandResult {
     print_heading(system);
-    let args_of = |node: &str| if proposal.needs_own_question(node, active) { args } else { agreed };
-    let mut exit = each_node(system, &proposal.procedure, &proposal.changed_nodes(), args_of)?;
+    let mut exit = each_node(system, &proposal.procedure, &proposal.changed_nodes(), |_| agreed)?;
     if !has_ended_well(exit) {
         return Ok(exit);
     }

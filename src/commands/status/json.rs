@@ -2,18 +2,18 @@
 
 use super::SystemStatus;
 use crate::runner::last_check::LastCheck;
-use crate::ui::Style;
-use crate::ui::plan::{PlanFormat, render};
+use crate::ui::plan::json::results;
 use hawiz_core::records::event::PeerStatus;
 use hawiz_core::records::system_record::PendingCleanUp;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 impl SystemStatus {
-    /// Adds to the JSON of every plan what only a status has.
-    pub(super) fn document(&self, site: Option<&str>, style: &Style) -> Value {
-        let of_plan = render(&self.loaded.plan, self.observations.as_ref(), PlanFormat::Json, style);
-        let mut fields: Map<String, Value> = serde_json::from_slice(&of_plan).expect("it was written as an object");
+    /// Adds to the results of the checks what only a status has.
+    pub(super) fn document(&self, site: Option<&str>) -> Value {
+        let Value::Object(mut fields) = results(&self.loaded.plan, self.observations.as_ref()) else {
+            unreachable!("it is a structure")
+        };
         let situation = &self.situation;
         let locks: BTreeMap<_, _> = situation.work.locks.iter().map(|lock| (&lock.node, &lock.holder)).collect();
         let evidence: BTreeMap<&String, &PeerStatus> = self.inspection.proof.iter().map(|(n, s)| (n, s)).collect();

@@ -271,7 +271,7 @@ fn site_status(site: &LoadedSite, args: &StatusArgs) -> Result<PrintedStatus, Fa
         overall_advice(&status.situations, status.first).into_iter().partition(|advice| advice.refusal().is_some());
     let next = commands(possible, path.as_deref());
     let text = if common.output == Some(OutputArg::Json) {
-        let parts = status.systems.iter().map(|system| system.document(path.as_deref(), &status.style));
+        let parts = status.systems.iter().map(|system| system.document(path.as_deref()));
         format!("{}\n", escape::json(&format!("{:#}", status.document(parts.collect(), &next))))
     } else {
         let (parts, tables): (Vec<_>, Vec<_>) = status.systems.iter().map(|it| it.findings(&status.style)).unzip();

@@ -2,7 +2,7 @@
 //!
 //! Invariant: the totals say "at most" if any change that they count has a mark.
 
-use super::status::{StepStatus, stage_done, stage_skipped, step_status};
+use super::status::{StepStatus, dry_run_status, stage_done, stage_skipped};
 use crate::ui::Observations;
 use hawiz_control::certainty::Certainty;
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Stage, Step, StepKind};
@@ -22,6 +22,7 @@ pub(crate) fn certainty_of(stage: &Stage, step: &Step, looks: Option<&Observatio
 fn is_conditional(step: &Step, looks: Option<&Observations>) -> bool {
     let is_script = matches!(&step.what, StepKind::Change(change) if change.kind.is_script());
     let is_open = looks.is_some_and(|looks| match looks.one(&step.instance, LookPurpose::Before) {
+        Some(before) if before.looked.answer == LookAnswer::CouldNotLook => true,
         Some(before) => before.looked.answer == LookAnswer::Unsettled && step.reverses.is_empty(),
         None => step.done().is_some_and(|done| !done.command.wants.is_empty()),
     });
@@ -38,7 +39,8 @@ pub(crate) fn uncertain_changes<'p>(plan: &'p Plan, looks: Option<&Observations>
     // So that the time for a large plan stays linear.
     const NEAR: usize = 64;
     let is_open = |step: &&Step| {
-        step.is_change() && !matches!(step_status(step, looks, true), StepStatus::Already | StepStatus::Skipped)
+        step.is_change()
+            && !matches!(dry_run_status(plan, step, looks, true), StepStatus::Already | StepStatus::Skipped)
     };
     let (mut earlier, mut uncertain) = (Vec::<&Step>::new(), HashMap::new());
     for stage in plan.stages.iter().filter(|stage| !stage_skipped(stage, looks) && !stage_done(stage, looks)) {

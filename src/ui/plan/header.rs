@@ -44,7 +44,7 @@ impl TextWriter<'_> {
         if !read.is_empty() {
             self.prose(0, &format!("Files read: {}", read.join(", ")));
         }
-        if self.style.verbose > 0 && !plan.about.is_empty() {
+        if self.is_whole() && !plan.about.is_empty() {
             self.prose(0, &plan.about);
         }
         let from = |secret: &hawiz_core::plan::SecretSpec| match (&secret.argv, &secret.value) {
@@ -74,7 +74,7 @@ impl TextWriter<'_> {
 
     /// The shell functions that commands call, at the end because they are long and seldom read.
     pub(crate) fn functions(&mut self) {
-        if self.plan.functions.is_empty() || self.style.verbose <= 0 {
+        if self.plan.functions.is_empty() || !self.is_whole() {
             return;
         }
         self.line("");
@@ -124,10 +124,14 @@ impl TextWriter<'_> {
             ),
         };
         self.line("");
-        match bookkeeping::summary(&self.bookkeeping, self.looks, "-v") {
-            Some(text) => self.prose(0, &text),
-            None if self.is_whole() => {}
-            None => self.prose(0, "-v shows all checks, the undos and the whole text of each command."),
+        let hint = match (self.looks, self.style.verbose > 0) {
+            _ if self.is_whole() => None,
+            (None, _) => Some("-v shows all checks, the undos and the whole text of each command."),
+            (_, false) => Some("-v adds the checks and the undos."),
+            (_, true) => Some("-vv shows the whole text of each command."),
+        };
+        if let Some(text) = bookkeeping::summary(self.records, "-v").or(hint.map(String::from)) {
+            self.prose(0, &text);
         }
         self.prose(0, &format!("Changes: {bound}{changes}. Checks: {checks}."));
         self.irreversible_note();

@@ -26,7 +26,8 @@ impl Default for DryResult {
 #[derive(Serialize)]
 struct PlanJson<'a> {
     format: u32,
-    plan: &'a Plan,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    plan: Option<&'a Plan>,
     #[serde(skip_serializing_if = "Option::is_none")]
     looks: Option<Vec<&'a LookTaken>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -47,7 +48,7 @@ impl<'a> PlanJson<'a> {
     fn new(plan: &'a Plan, looks: Option<&'a Observations>) -> Self {
         PlanJson {
             format: 1,
-            plan,
+            plan: Some(plan),
             looks: looks.map(|l| l.all().into_iter().map(|s| &s.looked).collect()),
             unreachable: looks.map(|l| &l.unreachable),
             way_back: looks.and_then(|l| l.way_back.as_ref()),
@@ -66,6 +67,11 @@ impl<'a> PlanJson<'a> {
 
 pub(super) fn plan(plan: &Plan, looks: Option<&Observations>) -> Vec<u8> {
     PlanJson::new(plan, looks).print(false)
+}
+
+/// The results of the checks, without the plan and its shell text.
+pub fn results(plan: &Plan, looks: Option<&Observations>) -> Value {
+    json!(PlanJson { plan: None, ..PlanJson::new(plan, looks) })
 }
 
 /// Its `event` has the fields of the last event of a run that a script needs. A refused run would change nothing.

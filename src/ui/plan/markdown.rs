@@ -1,5 +1,5 @@
-//! The plan as a checklist in Markdown: boxes to tick, commands in code blocks, lines for names and values. It is for a failover
-//! without hawiz.
+//! The whole plan in Markdown: boxes to tick, commands in code blocks, lines for names and values. It is for a failover without
+//! hawiz; [`super::checklist`] is the short form.
 //!
 //! Invariant: the order is that of a run. No command is shortened or wrapped, and Markdown's special characters are escaped.
 
@@ -18,19 +18,9 @@ use hawiz_core::terms::Terms;
 
 pub fn render(plan: &Plan, looks: Option<&Observations>) -> String {
     let mut out = MarkdownWriter { plan, looks, known: PrintedValues::from_plan(plan), out: String::new() };
-    out.line(&format!("# {}: {}", md(&plan.heading()), md(&plan.describe())));
+    out.out = super::checklist::head(plan);
     out.line("");
-    if !plan.about.is_empty() {
-        out.lines(&plan.about, "");
-        out.line("");
-    }
-    out.line("Who: ____________________  When: ____________________");
-    out.line("");
-    let path = |s: &hawiz_core::plan::SourceFile| {
-        format!("- {}: {} ({})", md(&s.what), code(&s.path), s.digest.get(..12).unwrap_or(&s.digest))
-    };
-    plan.sources.iter().for_each(|s| out.line(&path(s)));
-    out.line(&format!("- plan: {}", plan.digest.get(..12).unwrap_or(&plan.digest)));
+    out.out += &super::checklist::sources(plan);
     for s in &plan.secrets {
         let typed = format!("`stty -echo; read -r {}; stty echo`", s.name);
         out.line(&format!(
@@ -52,8 +42,7 @@ pub fn render(plan: &Plan, looks: Option<&Observations>) -> String {
     }
     out.line("");
     if !head.is_empty() {
-        out.line("First, in every shell that is used (start it with `sh`):");
-        out.fence(&head.join("\n"), "");
+        out.line("The commands need the definitions at the end of this page.");
         out.line("");
     }
     out.line("Below, a block of commands is true, or done, when it ends with 0 (`echo $?`); 126 and more: it could not be told.");
@@ -89,6 +78,11 @@ pub fn render(plan: &Plan, looks: Option<&Observations>) -> String {
         out.line("## Finally, verify that the service answers clients");
         checks.steps.iter().for_each(|s| out.step(s, true));
     }
+    if !head.is_empty() {
+        out.line("\n## Definitions\n");
+        out.line("First, in every shell that is used (start it with `sh`):");
+        out.fence(&head.join("\n"), "");
+    }
     out.out
 }
 
@@ -103,7 +97,7 @@ fn expected_answer(answer: LookAnswer) -> &'static str {
 }
 
 /// A name or path as code. It may contain backquotes.
-fn code(text: &str) -> String {
+pub(super) fn code(text: &str) -> String {
     let text = harmless(text);
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
     let (fence, room) = ("`".repeat(longest + 1), if longest > 0 { " " } else { "" });

@@ -2,11 +2,12 @@
 //! dry-run mode.
 //!
 //! Invariant: every command is printed as the engine sends it ([`hawiz_core::shell::ShellCommand::source`]): byte for byte in
-//! `--format sh` ([`self::shell`]), and wrapped without changing it in Markdown and with `-v`. Values that are not known yet are
+//! `--format sh` ([`self::shell`]), and wrapped without changing it in the whole text and Markdown. Values that are not known yet are
 //! shown as `$name`, with the step that provides them. In the other formats, quoted text of several lines is indented; use `sh`
 //! for pasting.
 
 pub mod certainty;
+mod checklist;
 pub mod data;
 mod effects;
 mod failover;
@@ -43,6 +44,7 @@ pub fn render(plan: &Plan, looks: Option<&Observations>, format: PlanFormat, sty
             let looks = looks.map(|looks| status::with_early_values(plan, looks));
             TextWriter::new(plan, looks.as_ref(), style).print().into_bytes()
         }
+        PlanFormat::Md if style.verbose <= 0 => checklist::render(&data::with_comparison(plan), looks).into_bytes(),
         PlanFormat::Md => self::markdown::render(&data::with_comparison(plan), looks).into_bytes(),
         PlanFormat::Sh => self::shell::render(&data::with_comparison(plan)),
         PlanFormat::Json => json::plan(plan, looks),

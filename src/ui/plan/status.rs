@@ -4,6 +4,7 @@
 //! Dry runs, gates and the exit code of a dry run use the same states.
 
 use crate::ui::Observations;
+use crate::ui::bookkeeping::has_no_object;
 use crate::ui::labels::node_name;
 use hawiz_core::plan::{Check, LookAnswer, LookPurpose, OnFailure, Plan, Proof, Stage, Step, StepKind};
 use hawiz_core::records::active_node::{self, FailoverRefusal};
@@ -89,8 +90,9 @@ pub fn step_status(step: &Step, looks: Option<&Observations>, changed: bool) -> 
 }
 
 /// Like [`step_status`], but a check that is true now says nothing about the state after a change.
-pub(crate) fn dry_run_status(step: &Step, looks: Option<&Observations>, changed: bool) -> StepStatus {
+pub(crate) fn dry_run_status(plan: &Plan, step: &Step, looks: Option<&Observations>, changed: bool) -> StepStatus {
     match step_status(step, looks, changed) {
+        _ if has_no_object(plan, step, looks) => StepStatus::Skipped,
         StepStatus::Passed if changed => StepStatus::NotYet,
         status => status,
     }
@@ -137,7 +139,7 @@ pub fn summarize(plan: &Plan, looks: Option<&Observations>) -> PlanSummary {
             continue;
         }
         for step in &stage.steps {
-            tally.count(step, &dry_run_status(step, looks, changed && !early.has(step)), &mut changed);
+            tally.count(step, &dry_run_status(plan, step, looks, changed && !early.has(step)), &mut changed);
         }
     }
     tally

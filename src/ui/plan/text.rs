@@ -1,6 +1,6 @@
 //! The plan as text: dry runs, `hawiz plan`, and the view of a gate.
 //!
-//! Invariant: with `-v` each command is shown with a label, and is wrapped only where that does not change it. Otherwise
+//! Invariant: in the [whole](TextWriter::is_whole) text each command is shown with a label, and is wrapped only where that does not change it. Otherwise
 //! [`super::overview`] draws the steps.
 
 use super::certainty::uncertain_changes;
@@ -25,8 +25,7 @@ use std::collections::HashMap;
 /// One stage as a dry run prints it, for the view of its gate.
 pub fn stage_text(plan: &Plan, stage: &Stage, looks: &Observations, style: &Style) -> String {
     let mut text = TextWriter::new(plan, Some(looks), style);
-    let number = plan.stages.iter().position(|s| s.id == stage.id).map_or(0, |i| i + 1);
-    text.stage(number, stage);
+    text.stage(None, stage);
     text.meanings();
     text.out.trim_start_matches('\n').to_string()
 }
@@ -35,15 +34,15 @@ pub fn stage_text(plan: &Plan, stage: &Stage, looks: &Observations, style: &Styl
 pub fn stage_commands(plan: &Plan, stage: &Stage, style: &Style) -> String {
     let style = &Style { verbose: 1, ..*style };
     let mut text = TextWriter::new(plan, None, style);
-    text.stage(plan.stages.iter().position(|s| s.id == stage.id).map_or(0, |i| i + 1), stage);
+    text.stage(plan.stages.iter().position(|s| s.id == stage.id).map(|i| i + 1), stage);
     text.out.trim_start_matches('\n').to_string()
 }
 
 /// The stages from index `from` on, for a run that continues as a dry run.
 pub fn remaining_text(plan: &Plan, from: usize, looks: &Observations, style: &Style) -> String {
     let mut text = TextWriter::new(plan, Some(looks), style);
-    for (i, stage) in plan.stages.iter().enumerate().skip(from) {
-        text.stage(i + 1, stage);
+    for stage in plan.stages.iter().skip(from) {
+        text.stage(None, stage);
     }
     text.out
 }
@@ -66,8 +65,8 @@ pub(crate) struct TextWriter<'a> {
     pub(crate) tally: PlanSummary,
     /// The functions that the printed commands call, with what they do.
     called: Vec<(String, &'a str)>,
-    /// The changes that have got no line.
-    pub(crate) bookkeeping: Vec<(&'a Plan, &'a Step)>,
+    /// How many records of hawiz have got no line.
+    pub(crate) records: usize,
     pub(crate) uncertain: HashMap<&'a str, Certainty>,
 }
 
@@ -76,7 +75,7 @@ impl<'a> TextWriter<'a> {
         let tally = PlanSummary::new(plan, looks);
         let out = String::with_capacity(4096 + plan.stages.iter().map(|s| s.steps.len() * 256).sum::<usize>());
         let early = plan.preflight_set();
-        let (marks, called, bookkeeping) = (style.symbols(), Vec::new(), Vec::new());
+        let (marks, called) = (style.symbols(), Vec::new());
         let has_changes = summarize(plan, looks).changes > 0;
         TextWriter {
             plan,
@@ -89,7 +88,7 @@ impl<'a> TextWriter<'a> {
             changed: false,
             tally,
             called,
-            bookkeeping,
+            records: 0,
             uncertain: uncertain_changes(plan, looks),
         }
     }
@@ -99,7 +98,8 @@ impl<'a> TextWriter<'a> {
         self.proof();
         for (i, stage) in self.plan.stages.iter().enumerate() {
             self.source_proof_lines(i);
-            self.stage(i + 1, stage);
+            // Where stages are left out, numbers would have gaps.
+            self.stage(self.is_whole().then_some(i + 1), stage);
         }
         self.closing_checks();
         self.functions();
@@ -153,11 +153,10 @@ impl<'a> TextWriter<'a> {
         }
     }
 
-    fn stage(&mut self, number: usize, stage: &'a Stage) {
+    fn stage(&mut self, number: Option<usize>, stage: &'a Stage) {
         let before = self.out.len();
         self.line("");
-        // Without `-v` some stages are left out, so numbers would have gaps.
-        let number = if self.is_whole() { format!("{number} {} ", self.marks.dot) } else { String::new() };
+        let number = number.map(|number| format!("{number} {} ", self.marks.dot)).unwrap_or_default();
         let left = format!("{number}{}", harmless(&stage.title));
         self.beside(&left, &stage_note(stage, self.looks, self.marks.dot), Emphasis::Strong);
         if !stage.about.is_empty() {
@@ -205,7 +204,7 @@ impl<'a> TextWriter<'a> {
                 } else {
                     self.looks
                 };
-                let s = dry_run_status(step, looks, self.changed && !self.early.has(step));
+                let s = dry_run_status(self.plan, step, looks, self.changed && !self.early.has(step));
                 if !proof {
                     self.tally.count(step, &s, &mut self.changed);
                 }
@@ -218,9 +217,9 @@ impl<'a> TextWriter<'a> {
         }
     }
 
-    /// Whether all commands are printed as they are sent.
+    /// Whether all commands are printed as they are sent. In a dry run, the first `-v` only adds lines to the overview.
     pub(crate) fn is_whole(&self) -> bool {
-        self.style.verbose > 0
+        self.style.verbose > i8::from(self.looks.is_some())
     }
 
     /// Names a value that is not known yet only where the step that provides it is shown too.
@@ -259,6 +258,7 @@ impl<'a> TextWriter<'a> {
             StepStatus::Skipped if self.looks.is_some_and(|looks| does_not_apply(step, looks)) => {
                 right.push("not applicable".to_string())
             }
+            StepStatus::Skipped if step.when.is_none() => right.push("there is no such unit".to_string()),
             StepStatus::Skipped => right.push("skipped: its `when` is false".to_string()),
             StepStatus::Doubt(why) => right.push(why.clone()),
             _ => {}

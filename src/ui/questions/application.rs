@@ -1,8 +1,9 @@
 //! The one question for the systems of an application: all their changes, in the order in which they are made.
 
 use super::QuestionRenderer;
-use super::failover::{Row, downtime, drill_notice, own_questions, remaining_changes, without_repeats};
+use super::failover::{Row, downtime, drill_notice, own_questions, remaining_changes, rows_of, without_repeats};
 use super::gate::GateText;
+use crate::ui::change_lines::shared;
 use crate::ui::layout::wrap_indented;
 use crate::ui::plan::remaining_text;
 use crate::ui::plan::status::with_early_values;
@@ -74,31 +75,33 @@ impl QuestionRenderer {
         let outage = last.map(|system| downtime(system.plan, system.looks.was_down, earlier)).unwrap_or_default();
         let mut short = wrap_indented(&harmless(&format!("{}{back}.{outage}", subject(&plans))), self.width);
         let looks = Vec::from_iter(systems.iter().map(|system| with_early_values(system.plan, system.looks)));
-        let (mut rows, mut view) = (Vec::new(), Vec::new());
+        let (mut rows, mut view, mut records) = (Vec::new(), Vec::new(), 0);
         for (at, (Asked { plan, stage, .. }, looks)) in systems.iter().zip(&looks).enumerate() {
             short.extend(self.doubts(plan, looks));
-            for (step, certainty) in without_repeats(plan, remaining_changes(plan, *stage, looks)) {
-                let turn = turn(plan, step, at + 1 == systems.len());
+            let (lines, of_system) =
+                rows_of(plan, looks, &without_repeats(plan, remaining_changes(plan, *stage, looks)));
+            records += of_system.len();
+            for line in shared(&lines) {
+                let turn = turn(plan, line.step, at + 1 == systems.len());
                 let order = if turn < Turn::Start { systems.len() - at } else { at };
-                rows.push(((turn, order), Row { system: plan.system_name(), plan, looks, step, certainty }));
+                rows.push(((turn, order), Row { system: plan.system_name(), looks, line }));
             }
             view.push(format!("{}:", plan.system_name()));
             view.extend(
-                remaining_text(plan, *stage, looks, &Style { verbose: 1, ..self.style() }).lines().map(String::from),
+                remaining_text(plan, *stage, looks, &Style { verbose: 2, ..self.style() }).lines().map(String::from),
             );
         }
         rows.sort_by_key(|(order, _)| *order);
         // The first system cuts the power for all.
-        let cuts_power = |row: &Row| matches!(&row.step.what, StepKind::Change(change) if change.kind.is_fence());
+        let cuts_power = |row: &Row| matches!(&row.line.step.what, StepKind::Change(change) if change.kind.is_fence());
         let mut cut = Vec::new();
         rows.retain(|(_, row)| {
-            let is_new = !cuts_power(row) || !cut.contains(&&row.step.instance);
-            cut.push(&row.step.instance);
+            let is_new = !cuts_power(row) || !cut.contains(&&row.line.step.instance);
+            cut.push(&row.line.step.instance);
             is_new
         });
-        let folded = Vec::from_iter(rows.extract_if(.., |(_, row)| row.is_folded()).map(|(_, row)| row));
         let (turns, rows): (Vec<_>, Vec<_>) = rows.into_iter().map(|((turn, _), row)| (turn, row)).unzip();
-        short.extend(self.numbered(&rows, &folded));
+        short.extend(self.numbered(&rows, records));
         let mut notes = way_back(&plans, &rows, turns.iter().position(|turn| *turn >= Turn::Start));
         for (system, stage) in systems.iter().flat_map(|system| system.gates.iter().map(move |stage| (system, *stage)))
         {
@@ -114,7 +117,7 @@ impl QuestionRenderer {
 }
 
 fn way_back(plans: &[&Plan], rows: &[Row], first_start: Option<usize>) -> Vec<String> {
-    let final_step = |(row, number): (&Row, usize)| match row.step.undo()? {
+    let final_step = |(row, number): (&Row, usize)| match row.line.step.undo()? {
         Undo::NoReturn(why) => Some(format!("POINT OF NO RETURN at step {number}: {why}")),
         _ => None,
     };

@@ -1,16 +1,17 @@
 //! The one question of a failover: what moves from where to where, each change in order, and what cannot be undone.
 //!
-//! Invariant: every change that the answer allows has a line or counts as bookkeeping, also those of stages without a gate.
+//! Invariant: every change that the answer allows has a line or is a record of hawiz, also those of stages without a gate.
 
 use super::QuestionRenderer;
-use crate::ui::bookkeeping::{self, is_folded};
-use crate::ui::labels::{location, title};
+use crate::ui::bookkeeping::{self, has_no_object};
+use crate::ui::change_lines::{ChangeLine, shared};
+use crate::ui::labels::location;
 use crate::ui::layout::{count, time_span, wrap_indented};
 use crate::ui::plan::certainty::{certainty_of, is_same_change};
 use crate::ui::plan::status::{stage_done, stage_skipped, with_early_values};
 use crate::ui::plan::{StepStatus, remaining_text, step_status};
 use crate::ui::questions::gate::GateText;
-use crate::ui::short::{Known, in_columns};
+use crate::ui::short::in_columns;
 use crate::ui::{Observations, Style};
 use hawiz_control::certainty::Certainty;
 use hawiz_core::escape::{display_width, escape_line as harmless};
@@ -26,12 +27,13 @@ impl QuestionRenderer {
         let mut short = wrap_indented(&harmless(&headline(plan, looks, earlier)), self.width);
         short.extend(self.doubts(plan, looks));
         let changes = without_repeats(plan, remaining_changes(plan, from, looks));
-        let row = |&(step, certainty)| Row { system: "", plan, looks, step, certainty };
-        let (folded, rows): (Vec<Row>, Vec<Row>) = changes.iter().map(row).partition(Row::is_folded);
-        short.extend(self.numbered(&rows, &folded));
-        short.extend(way_back(plan, &rows, &folded).iter().flat_map(|line| wrap_indented(&harmless(line), self.width)));
+        let (rows, records) = rows_of(plan, looks, &changes);
+        let rows = Vec::from_iter(shared(&rows).into_iter().map(|line| Row { system: "", looks, line }));
+        short.extend(self.numbered(&rows, records.len()));
+        short
+            .extend(way_back(plan, &rows, &records).iter().flat_map(|line| wrap_indented(&harmless(line), self.width)));
         short.extend(self.notes(crate::ui::comparison::reminder(&looks.comparisons).as_slice()));
-        let view = remaining_text(plan, from, looks, &Style { verbose: 1, ..self.style() });
+        let view = remaining_text(plan, from, looks, &Style { verbose: 2, ..self.style() });
         GateText { short, view: view.trim_start_matches('\n').lines().map(String::from).collect() }
     }
 
@@ -49,23 +51,22 @@ impl QuestionRenderer {
         proofs.chain(self.unrecorded_nodes(plan, looks)).collect()
     }
 
-    /// A line for each of `rows` and one for all of `folded`, between empty lines.
-    pub(super) fn numbered(&self, rows: &[Row], folded: &[Row]) -> Vec<String> {
+    /// A line for each of `rows` and one for so many records of hawiz, between empty lines.
+    pub(super) fn numbered(&self, rows: &[Row], records: usize) -> Vec<String> {
         let systems = rows.iter().map(|row| row.system.len()).max().filter(|wide| *wide > 0).map_or(0, |wide| wide + 1);
-        let places = Vec::from_iter(rows.iter().map(|row| location(&row.step.place, Some(row.looks))));
+        let places = Vec::from_iter(rows.iter().map(|row| location(&row.line.step.place, Some(row.looks))));
         let places = Vec::from_iter(places.iter().map(|place| harmless(place)));
         let wide = places.iter().map(|place| display_width(place)).max().unwrap_or(0).min(self.width / 4);
         let (digits, mut changes) = (rows.len().to_string().len(), Vec::new());
-        for ((Row { system, plan, looks, step, certainty }, place), number) in rows.iter().zip(&places).zip(1..) {
+        for ((Row { system, line, .. }, place), number) in rows.iter().zip(&places).zip(1..) {
             let gap = " ".repeat(wide.saturating_sub(display_width(place)));
-            let (title, condition) = (title(&step.title, plan, Some(looks)), certainty.mark());
+            let (title, condition) = (&line.title, line.certainty.mark());
             let left = format!("  {number:>digits$} {system:<systems$}{place}{gap}  {title}{condition}");
-            changes.push((left, Known::new(plan, step, Some(looks)).change(step)));
+            changes.push((left, line.command.clone()));
         }
         let mut lines = vec![String::new()];
         lines.extend(in_columns(&changes, self.width, self.marks().more));
-        let changes = Vec::from_iter(folded.iter().map(|row| (row.plan, row.step)));
-        let summary = bookkeeping::summary(&changes, folded.first().map(|row| row.looks), "v");
+        let summary = bookkeeping::summary(records, "v");
         lines.extend(summary.iter().flat_map(|text| wrap_indented(&format!("  {text}"), self.width)));
         lines.extend((lines.len() > 1).then(String::new));
         lines
@@ -76,16 +77,19 @@ impl QuestionRenderer {
 pub(super) struct Row<'r> {
     /// Empty if there is only one.
     pub system: &'r str,
-    pub plan: &'r Plan,
     pub looks: &'r Observations,
-    pub step: &'r Step,
-    pub certainty: Certainty,
+    pub line: ChangeLine<'r>,
 }
 
-impl Row<'_> {
-    pub fn is_folded(&self) -> bool {
-        is_folded(self.plan, self.step, Some(self.looks))
-    }
+/// The lines of these changes, and apart from them hawiz's records.
+pub(super) fn rows_of<'p>(
+    plan: &'p Plan,
+    looks: &Observations,
+    changes: &[(&'p Step, Certainty)],
+) -> (Vec<ChangeLine<'p>>, Vec<ChangeLine<'p>>) {
+    let changes = changes.iter().filter(|(step, _)| !has_no_object(plan, step, Some(looks)));
+    let lines = changes.map(|(step, certainty)| ChangeLine::new(plan, step, Some(looks), *certainty));
+    lines.partition(|line| !plan.is_minor(line.step))
 }
 
 fn headline(plan: &Plan, looks: &Observations, earlier: &[Duration]) -> String {
@@ -173,8 +177,8 @@ pub(super) fn without_repeats<'p>(plan: &Plan, changes: Vec<(&'p Step, Certainty
     kept
 }
 
-fn way_back(plan: &Plan, rows: &[Row], folded: &[Row]) -> Vec<String> {
-    let numbered = || rows.iter().map(|row| row.step).zip(1..);
+fn way_back(plan: &Plan, rows: &[Row], records: &[ChangeLine]) -> Vec<String> {
+    let numbered = || rows.iter().map(|row| row.line.step).zip(1..);
     let mut lines = Vec::new();
     let promotion =
         numbered().find(|(step, _)| step.exclusive && plan.is_replicated_failover()).map(|(_, number)| number);
@@ -191,19 +195,20 @@ fn way_back(plan: &Plan, rows: &[Row], folded: &[Row]) -> Vec<String> {
         return lines;
     }
     let stays = |step: &Step| matches!(step.undo(), Some(Undo::None(_)));
-    let (numbers, undone): (Vec<usize>, Vec<usize>) = (1..=rows.len()).partition(|number| stays(rows[number - 1].step));
-    let others = folded.iter().filter(|row| stays(row.step)).count();
+    let (numbers, undone): (Vec<usize>, Vec<usize>) =
+        (1..=rows.len()).partition(|number| stays(rows[number - 1].line.step));
+    let others = records.iter().filter(|record| stays(record.step)).count();
     let steps = |numbers: &[usize]| {
         let list = Vec::from_iter(numbers.iter().map(usize::to_string)).join(", ");
         format!("{} {list}", if numbers.len() > 1 { "steps" } else { "step" })
     };
     let mut staying: Vec<String> = Vec::new();
     staying.extend((!numbers.is_empty()).then(|| steps(&numbers)));
-    staying.extend((others > 0).then(|| count(others, "unlisted change", "unlisted changes")));
+    staying.extend((others > 0).then(|| count(others, "record", "records")));
     vec![match numbers.len() + others {
         0 => "All steps can be rolled back.".into(),
-        all if all == rows.len() + folded.len() => "A rollback would undo none of these steps.".into(),
-        _ if others == folded.len() && undone.len() < numbers.len() => {
+        all if all == rows.len() + records.len() => "A rollback would undo none of these steps.".into(),
+        _ if others == records.len() && undone.len() < numbers.len() => {
             format!("A rollback would undo only {} (v shows why).", steps(&undone))
         }
         _ => format!("A rollback would undo all but {} (v shows why).", staying.join(" and ")),

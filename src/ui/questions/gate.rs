@@ -1,11 +1,11 @@
 //! The text of a gate: the proofs, the changes with their commands, and whether they can be undone.
 //!
-//! Invariant: a point of no return, a missing proof and a node that keeps no record always have a line of their own, however
-//! small the screen is. The operator decides on these lines alone.
-//! Invariant: the changes stand in the order in which they run. Those that clients notice are left out last.
+//! Invariant: each change has a line, in the order in which they run. hawiz's own records have one only if there is nothing else.
+//! Invariant: so have a point of no return, a missing proof and a node that keeps no record. The operator decides on these lines alone.
 
 use super::QuestionRenderer;
-use crate::ui::bookkeeping::{has_no_object, is_bookkeeping};
+use crate::ui::bookkeeping::{self, has_no_object};
+use crate::ui::change_lines::{ChangeLine, shared};
 use crate::ui::labels::{location, places, stage_places, terminal_note, title};
 use crate::ui::layout::{count, merge_titles, with_right_note, wrap_indented};
 use crate::ui::plan::status::NOT_CHECKED;
@@ -15,13 +15,12 @@ use crate::ui::plan::{StepStatus, stage_text, step_status};
 use crate::ui::short::{Known, beside_or_below};
 use crate::ui::{Observations, Style};
 use hawiz_control::certainty::Certainty;
-use hawiz_core::catalog::Subject;
 use hawiz_core::escape::escape_line as harmless;
 use hawiz_core::plan::{Gate, LookAnswer, LookPurpose, Plan, Proof, Stage, Step, StepKind, Undo};
 use hawiz_core::records::event::PeerStatus;
 
-/// Lines of a gate's short text.
-pub const MAX_LINES: usize = 16;
+/// The descriptions of the steps are left out if a gate would have more lines.
+const MAX_LINES: usize = 16;
 /// The commands begin in this column, if there is room.
 const COMMANDS: usize = 40;
 /// More checks of a stage without changes are counted.
@@ -49,6 +48,7 @@ impl<'a> GateStage<'a> {
         let status = |step: &'a Step| {
             let may_be_due = !looks.is_finished(&step.instance) && changes.iter().any(|it| !plan.stays_done(step, it));
             let status = match step_status(step, Some(looks), !changes.is_empty()) {
+                _ if has_no_object(plan, step, Some(looks)) => StepStatus::Skipped,
                 StepStatus::Already if may_be_due => StepStatus::NotYet,
                 status => status,
             };
@@ -66,6 +66,10 @@ impl<'a> GateStage<'a> {
         };
         self.steps.iter().filter(is_planned).map(|(step, _)| *step).collect()
     }
+    /// Whether the change is only counted.
+    fn is_record(&self, step: &Step) -> bool {
+        self.plan.is_minor(step) && self.changes().iter().any(|other| !self.plan.is_minor(other))
+    }
     /// Whether it has nothing to do now, but an earlier change may make it necessary.
     fn is_unlikely(&self, step: &Step) -> bool {
         self.steps.iter().any(|(other, status)| other.instance == step.instance && *status == StepStatus::NotYet)
@@ -74,7 +78,9 @@ impl<'a> GateStage<'a> {
     fn certainty(&self, step: &Step) -> Certainty {
         let condition = self.looks.one(&step.instance, LookPurpose::When);
         let applies = step.when.is_none() || condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes);
-        if applies && !self.is_unlikely(step) { Certainty::Certain } else { Certainty::IfNeeded }
+        let before = self.looks.one(&step.instance, LookPurpose::Before);
+        let is_open = !step.exclusive && before.is_some_and(|it| it.looked.answer == LookAnswer::CouldNotLook);
+        if applies && !is_open && !self.is_unlikely(step) { Certainty::Certain } else { Certainty::IfNeeded }
     }
     fn title(&self, step: &Step) -> String {
         title(&step.title, self.plan, Some(self.looks))
@@ -82,16 +88,6 @@ impl<'a> GateStage<'a> {
 }
 
 impl QuestionRenderer {
-    /// Draws the gate of a stage.
-    pub fn gate(&self, plan: &Plan, stage: &Stage, looks: &Observations) -> GateText {
-        self.gate_within(plan, stage, looks, MAX_LINES)
-    }
-
-    /// A gate that a failover asks again, or later. It leaves out no change, because any of them may be the reason.
-    pub fn whole_gate(&self, plan: &Plan, stage: &Stage, looks: &Observations) -> GateText {
-        self.gate_within(plan, stage, &with_early_values(plan, looks), usize::MAX)
-    }
-
     /// What a stage without changes asks, below the changes of a failover.
     pub fn checks_of_gate(&self, plan: &Plan, stage: &Stage, looks: &Observations) -> Vec<String> {
         let mut out = wrap_indented(&harmless(&stage.title), self.width);
@@ -100,33 +96,46 @@ impl QuestionRenderer {
         out
     }
 
-    fn gate_within(&self, plan: &Plan, stage: &Stage, looks: &Observations, most_lines: usize) -> GateText {
+    /// Draws the gate of a stage. `number` precedes its title.
+    pub fn gate(&self, plan: &Plan, (number, stage): (&str, &Stage), looks: &Observations) -> GateText {
+        let looks = &with_early_values(plan, looks);
         let gate = GateStage::new(plan, stage, looks);
-        let mut short = self.gate_head(&gate);
+        let mut short = self.gate_head(&gate, number);
+        let mut remarks = self.remarks(&gate);
         // All changes of a drill go with its sandbox.
-        short.extend(self.totals(&gate).into_iter().filter(|_| plan.sandbox().is_none()));
-        let room = most_lines.saturating_sub(short.len());
-        let steps = self.steps(&gate, room);
+        let (final_changes, total) = if plan.sandbox().is_none() { self.totals(&gate) } else { Default::default() };
+        remarks.extend(final_changes);
+        let room = MAX_LINES.saturating_sub(short.len() + remarks.len() + total.iter().len());
+        let mut steps = self.steps(&gate, room);
         // A point of no return has named its change already, and there is no command to show.
         let is_told = |step: &Step| {
             matches!(step.undo(), Some(Undo::NoReturn(_))) && Known::new(plan, step, Some(looks)).change(step).is_none()
         };
-        if !(steps.len() == 1 && plan.sandbox().is_none() && matches!(gate.changes()[..], [only] if is_told(only))) {
-            short.extend(steps);
+        if steps.len() == 1 && plan.sandbox().is_none() && matches!(gate.changes()[..], [only] if is_told(only)) {
+            steps.clear();
         }
-        let view = stage_text(plan, stage, looks, &Style { verbose: 1, ..self.style() });
+        // A long list would push the remarks off the screen.
+        let is_long = steps.len() > room;
+        let list = Vec::from_iter(total.into_iter().chain(steps));
+        short.extend(if is_long { [list, remarks] } else { [remarks, list] }.concat());
+        let view = stage_text(plan, stage, looks, &Style { verbose: 2, ..self.style() });
         GateText { short, view: view.lines().map(String::from).collect() }
     }
 
-    /// Title, description, proofs, nodes without records.
-    fn gate_head(&self, gate: &GateStage<'_>) -> Vec<String> {
-        let GateStage { plan, stage, looks, .. } = gate;
-        let number = plan.stages.iter().position(|s| s.id == stage.id).map_or(0, |i| i + 1);
-        let heading = format!("{number}/{}  {}", plan.stages.len(), harmless(&stage.title));
+    /// Title and description.
+    fn gate_head(&self, gate: &GateStage<'_>, number: &str) -> Vec<String> {
+        let GateStage { stage, looks, .. } = gate;
+        let heading = format!("{number}{}", harmless(&stage.title));
         let mut out = with_right_note(&heading, &stage_places(stage, Some(looks), self.marks().dot), self.width);
         // It may explain why the stage has no gate.
         out.extend(self.description(&stage.about, 2, 3).into_iter().filter(|_| stage.gate != Gate::Open));
-        let required = proofs(plan);
+        out
+    }
+
+    /// Missing proofs, and nodes without records.
+    fn remarks(&self, gate: &GateStage<'_>) -> Vec<String> {
+        let GateStage { plan, looks, .. } = gate;
+        let (mut out, required) = (Vec::new(), proofs(plan));
         // The source of a failover is proven inactive when the target takes over.
         let of_source = plan.proof.iter().filter(|p| {
             Some(p.node.as_str()) == plan.source()
@@ -142,42 +151,22 @@ impl QuestionRenderer {
         out
     }
 
-    /// As many steps as fit: first those that refuse, then the changes with their commands. Counts the rest.
+    /// The steps that refuse, then the changes with their commands, and with their descriptions if there is room.
     fn steps(&self, gate: &GateStage<'_>, room: usize) -> Vec<String> {
         let refusals = self.refusals(gate);
         let changes = gate.changes();
         if changes.is_empty() && refusals.is_empty() {
             return self.checks(gate);
         }
-        let has_main_changes = changes.iter().any(|step| !is_bookkeeping(gate.plan, step));
-        let is_listed = |step: &&Step| {
-            (room > MAX_LINES || !(has_main_changes && is_bookkeeping(gate.plan, step)))
-                && !has_no_object(gate.plan, step, Some(gate.looks))
+        let (records, listed): (Vec<&Step>, Vec<&Step>) = changes.iter().partition(|step| gate.is_record(step));
+        let line = |step| ChangeLine::new(gate.plan, step, Some(gate.looks), gate.certainty(step));
+        let lines = shared(&Vec::from_iter(listed.into_iter().map(line)));
+        let text = |about: bool| {
+            let changes = lines.iter().flat_map(|line| self.change(gate, line, about));
+            let records = bookkeeping::summary(records.len(), "v").map(|text| format!("  {text}"));
+            Vec::from_iter(refusals.concat().into_iter().chain(changes).chain(records))
         };
-        let listed = Vec::from_iter(changes.iter().copied().filter(is_listed));
-        // If there is no room for all, the lowest priority is left out first.
-        let priority = |step: &Step| if gate.is_unlikely(step) { 0 } else { 1 + u8::from(is_noticed(step)) };
-        let blocks = |about: bool| {
-            let changes = listed.iter().map(move |step| (priority(step), self.change(gate, step, about)));
-            Vec::from_iter(refusals.iter().map(|lines| (2, lines.clone())).chain(changes))
-        };
-        let height = |blocks: &[(u8, Vec<String>)]| blocks.iter().map(|(_, lines)| lines.len()).sum::<usize>();
-        // The descriptions of steps are left out before any step.
-        let mut blocks = Some(blocks(true)).filter(|all| height(all) + 2 <= room).unwrap_or_else(|| blocks(false));
-        let (all, mut unlikely) = (refusals.len() + changes.len(), 0);
-        while height(&blocks) + usize::from(blocks.len() < all) > room
-            && let Some(at) = (0..blocks.len()).rev().min_by_key(|at| blocks[*at].0)
-        {
-            unlikely += usize::from(blocks.remove(at).0 == 0);
-        }
-        let more = match all - blocks.len() {
-            0 => None,
-            left if left == unlikely => Some(format!("{left} more, if needed")),
-            left if left <= changes.len() => Some(count(left, "more change", "more changes")),
-            left => Some(format!("{left} more")),
-        };
-        let more = more.map(|what| format!("  {} {what}: v shows all", self.marks().more));
-        blocks.into_iter().flat_map(|(_, lines)| lines).chain(more).collect()
+        Some(text(true)).filter(|all| all.len() + 2 <= room).unwrap_or_else(|| text(false))
     }
 
     /// Steps whose checks refuse or could not be made.
@@ -214,8 +203,8 @@ impl QuestionRenderer {
     }
 
     /// A change with its command; with `about`, its description, too.
-    fn change(&self, gate: &GateStage<'_>, step: &Step, about: bool) -> Vec<String> {
-        let GateStage { plan, stage, looks, .. } = gate;
+    fn change(&self, gate: &GateStage<'_>, line: &ChangeLine, about: bool) -> Vec<String> {
+        let (GateStage { plan, stage, looks, .. }, step) = (gate, line.step);
         let m = self.marks();
         // The heading names the node of a stage that has only one.
         let has_several_nodes = places(stage, Some(looks)).len() > 1;
@@ -224,27 +213,22 @@ impl QuestionRenderer {
         } else {
             String::new()
         };
-        let mut left = format!("  {} {node}{}{}", m.change, gate.title(step), gate.certainty(step).mark());
+        let mut left = format!("  {} {node}{}{}", m.change, line.title, line.certainty.mark());
         if matches!(&step.what, StepKind::Change(change) if change.tty) {
             left += &format!(" ({})", terminal_note(plan, step));
         }
-        // Some titles have their command.
-        let command = Known::new(plan, step, Some(looks)).change(step).filter(|command| !left.ends_with(command));
-        let mut out = match &command {
-            Some(command) => beside_or_below(&left, Some(command), COMMANDS, self.width, m.more),
-            None => wrap_indented(&left, self.width),
-        };
+        let mut out = beside_or_below(&left, line.command.as_deref(), COMMANDS, self.width, m.more);
         if about {
             out.extend(self.description(&step.about, 4, 2));
         }
         out
     }
 
-    /// The number of changes, how many can be undone, and each point of no return.
-    fn totals(&self, gate: &GateStage<'_>) -> Vec<String> {
+    /// Each point of no return, and a line with the number of changes and how many can be undone.
+    fn totals(&self, gate: &GateStage<'_>) -> (Vec<String>, Option<String>) {
         let is_done = |s: &StepStatus| matches!(s, StepStatus::Already | StepStatus::Skipped);
-        let changes: Vec<&Step> =
-            gate.steps.iter().filter(|(step, s)| step.is_change() && !is_done(s)).map(|(step, _)| *step).collect();
+        let open = gate.steps.iter().filter(|(step, s)| step.is_change() && !is_done(s) && !gate.is_record(step));
+        let changes: Vec<&Step> = open.map(|(step, _)| *step).collect();
         let mut final_changes: Vec<String> = Vec::new();
         let (mut by_hand, mut staying) = (0, Vec::new());
         for step in &changes {
@@ -265,7 +249,7 @@ impl QuestionRenderer {
         let at_most = if is_certain { "" } else { "At most " };
         let number = format!("{at_most}{}", count(changes.len(), "change", "changes"));
         let text = match (changes.len(), final_changes.len() + staying.len()) {
-            (0, _) => return Vec::new(),
+            (0, _) => return Default::default(),
             (_, 0) if by_hand > 0 => format!("  {number}, can be undone, partly by hand:"),
             (_, 0) => format!("  {number}, can be undone:"),
             (all, last) if all > last => format!("  {number}, {} can be undone:", all - last),
@@ -278,18 +262,9 @@ impl QuestionRenderer {
             let more = if more > 0 { format!(", and {more} more") } else { String::new() };
             final_changes.push(format!("  Not undone by a rollback: {}{more}", staying.join("; ")));
         }
-        let mut out: Vec<String> = final_changes.iter().flat_map(|l| wrap_indented(l, self.width)).collect();
+        let out: Vec<String> = final_changes.iter().flat_map(|l| wrap_indented(l, self.width)).collect();
         // The point of no return of a single change says it all.
-        out.extend((changes.len() > 1 || out.is_empty()).then_some(text));
-        out
+        let total = (changes.len() > 1 || out.is_empty()).then_some(text);
+        (out, total)
     }
-}
-
-/// Whether clients notice a change: it starts, stops, gives or takes a part of the service, or cannot be undone.
-fn is_noticed(step: &Step) -> bool {
-    let StepKind::Change(change) = &step.what else { return true };
-    let kind = &change.kind;
-    !kind.is_bookkeeping() && (step.exclusive || kind.starts_service() || kind.takes_away())
-        || change.verify.iter().any(|look| look.kind.concerns(&[Subject::Unit]))
-        || matches!(change.undo, Undo::NoReturn(_))
 }

@@ -125,7 +125,9 @@ impl LiveArea {
                 });
             }
             Event::StageStarted { title, number, of, .. } => {
-                let text = format!("{number}/{of} {}", harmless(title));
+                // Without `-v`, the gates have numbers of their own.
+                let number = if style.verbose > 0 { format!("{number}/{of} ") } else { String::new() };
+                let text = format!("{number}{}", harmless(title));
                 self.stage = Some((text, Instant::now()));
                 self.step = None;
             }

@@ -3,11 +3,11 @@
 //! Invariant: the result names each change that has moved a part of the service. Whatever fails has its own lines.
 
 use crate::ui::Series;
-use crate::ui::bookkeeping::is_bookkeeping;
 use crate::ui::labels::node_of_event;
 use crate::ui::layout::{count, merge_titles};
 use crate::ui::node_rows::label_width;
-use hawiz_core::plan::{Plan, Procedure};
+use hawiz_core::catalog::Subject;
+use hawiz_core::plan::{Plan, Procedure, Step, StepKind};
 use hawiz_core::records::event::{AnsweredBy, Event, Outcome};
 use hawiz_core::records::system_record::{CleanUpKind, PendingCleanUp};
 use std::collections::BTreeSet;
@@ -50,8 +50,8 @@ pub(super) struct Fold {
     noticed: BTreeSet<String>,
     /// The instances of the changes that a question lists or counts.
     announced: BTreeSet<String>,
-    /// How many of them were already done, or had a false condition, after the operator had agreed to them.
-    left_out: usize,
+    /// One of them was already done, or had a false condition, after the operator had agreed to it.
+    has_left_out: bool,
     /// Title and node of each step that was done or not needed.
     ended: BTreeSet<(String, String)>,
     /// The changes that no line has counted yet.
@@ -66,8 +66,7 @@ impl Fold {
         let is_drill = plan.sandbox().is_some();
         let plans = [Some(plan), plan.failover.as_ref().and_then(|failover| failover.instead.as_deref())];
         let moving = plans.into_iter().flatten().filter(|plan| plan.moves_service() && !is_drill);
-        let noticed =
-            moving.flat_map(|plan| plan.steps().filter(|step| step.is_change() && !is_bookkeeping(plan, step)));
+        let noticed = moving.flat_map(|plan| plan.steps().filter(|step| is_noticed(plan, step)));
         let noticed: BTreeSet<String> = noticed.map(|step| step.instance.clone()).collect();
         let is_one_decision = plan.failover.is_some() || is_drill;
         let changes = plan.steps().filter(|step| step.is_change()).map(|step| step.instance.clone());
@@ -108,7 +107,7 @@ impl Fold {
             // The question lists a change once, also if the plan has it twice.
             let is_first = self.ended.insert((title.clone(), node.clone()));
             let is_listed = self.is_listed && self.announced.contains(step);
-            self.left_out += usize::from(is_first && is_listed && *outcome != Outcome::Done);
+            self.has_left_out |= is_first && is_listed && *outcome != Outcome::Done;
         }
         match event {
             Event::GateAnswered { by, .. } | Event::GateAnsweredEarly { by, .. } => {
@@ -175,14 +174,21 @@ impl Fold {
         let (checks, changes) = (std::mem::take(&mut self.checks).len(), std::mem::take(&mut self.done).len());
         let has_uncounted = !std::mem::take(&mut self.changes).is_empty();
         // The question has listed changes that got no line, which must not look as if they were forgotten.
-        let left_out = std::mem::take(&mut self.left_out);
-        if !has_uncounted && left_out == 0 {
+        let has_left_out = std::mem::take(&mut self.has_left_out);
+        if !has_uncounted && !has_left_out {
             return (checks > 0).then(|| count(checks, "check passed", "checks passed"));
         }
-        let left_out = if left_out > 0 { format!(" ({left_out} more not needed)") } else { String::new() };
+        let left_out = if has_left_out { " (no others were needed)" } else { "" };
         let checks = if checks > 0 { format!(", {}", count(checks, "check", "checks")) } else { String::new() };
         Some(format!("{}{left_out}{checks}", count(changes, "change", "changes")))
     }
+}
+
+/// Whether clients notice a change.
+fn is_noticed(plan: &Plan, step: &Step) -> bool {
+    let StepKind::Change(change) = &step.what else { return step.is_change() };
+    let is_setting = change.kind.concerns(&[Subject::UnitAtBoot, Subject::Hostname, Subject::Nameserver]);
+    !plan.is_minor(step) && (step.exclusive || !is_setting)
 }
 
 /// The first word of a title that has two. Only such titles read well as a list.

@@ -101,7 +101,7 @@ fn a_check_that_cannot_run_refuses_before_the_power_is_cut_too() {
 fn a_dry_run_and_a_plan_say_what_is_checked_before_the_source_gives_up() {
     let cluster = guarded(DEVICE);
     let says = "1 check is also made before a stops anything: if it is false, nothing is\n  changed.";
-    let args = ["-v", "failover", "--from", "a", "--to", "b", "--unplanned", "--dryrun"];
+    let args = ["-vv", "failover", "--from", "a", "--to", "b", "--unplanned", "--dryrun"];
     let ended = cluster
         .hawiz(&args)
         .exits_with(4)

@@ -26,7 +26,7 @@ fn beside_a_command_stands_what_that_command_says() {
     let stop = "name = \"Stop it\"\nrun.sh = 'rm \"$w/$node/runs\"'\ndone.not.sh = 'test -e \"$w/$node/runs\"'\nundo.none = \"x\"";
     let cluster = one(&[stop]);
     cluster.write_file("w/a/runs", "");
-    let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun", "-v"]).exits_with(0);
+    let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun", "-vv"]).exits_with(0);
     assert_eq!(lines(&dry.out, "must be"), ["test -e \"$w/$node/runs\" must be no, now: yes"]);
 }
 
@@ -45,7 +45,7 @@ fn what_a_run_would_wait_for_does_not_refuse_in_a_dry_run() {
     let slow = "name = \"It answers\"\nwithin = \"20s\"\ncheck.sh = 'test -e \"$w/$node/answers\"'";
     let cluster = one(&[&step("Start", ""), slow]);
     cluster.write_file("w/a/start", "");
-    let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun", "-v"]).exits_with(0);
+    let dry = cluster.hawiz(&["activate", "--on", "a", "--dryrun", "-vv"]).exits_with(0);
     assert_eq!(lines(&dry.out, "It answers"), ["· It answers waits up to 20s · during the run"]);
     // Where nothing was begun before it, waiting is all that could help.
     let cluster = one(&[slow, &step("Start", "")]);

@@ -221,7 +221,7 @@ impl AwsSite {
     pub fn page(&mut self, args: &[&str]) -> Vec<String> {
         let begun = Instant::now();
         let procedure = args.strip_prefix(&["run"]).unwrap_or(args);
-        let md = said(self.hawiz(&[&["plan"], procedure, &["--format", "md"]].concat())).exits_with(0).out;
+        let md = said(self.hawiz(&[&["plan"], procedure, &["--format", "md", "-v"]].concat())).exits_with(0).out;
         let sh = |place: &str, script: &str| match place {
             "this machine" => run_to_end(&mut self.command("sh", &["-c", script])),
             host => self.lab.inside(host, script),

@@ -151,7 +151,7 @@ impl Zone {
     #[track_caller]
     pub fn on_paper(&self, args: &[&str], by_hand: &dyn Fn(&str)) -> Vec<String> {
         let what = args.strip_prefix(&["run"]).unwrap_or(args);
-        let md = self.say(&[&["plan"], what, &["--format", "md"]].concat()).exits_with(0).out;
+        let md = self.say(&[&["plan"], what, &["--format", "md", "-v"]].concat()).exits_with(0).out;
         let sh = |place: &str, script: &str| match place {
             "this machine" => run_to_end(self.lab.place("station1", "sh").args(["-c", script])),
             // The one thing on a page that is typed at a terminal.

@@ -297,7 +297,7 @@ impl<'l> Hub<'l> {
     }
     /// Does what the checklist of a procedure says, on the hosts that it names; what was changed.
     pub fn on_paper(&self, args: &[&str], chores: &[Chore]) -> Vec<String> {
-        let md = self.say(&[&["plan"], args, &["--format", "md"]].concat()).exits_with(0).out;
+        let md = self.say(&[&["plan"], args, &["--format", "md", "-v"]].concat()).exits_with(0).out;
         let sh = |place: &str, script: &str| match place {
             "this machine" => run_to_end(self.lab.place("station1", "sh").args(["-c", script])),
             host => self.lab.inside(host, script),

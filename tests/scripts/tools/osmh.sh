@@ -79,7 +79,7 @@ case_listen_sections_are_adopted_and_stay_as_they_are() {
   reconfigure 0
   cmp haproxy.cfg original
   drains 16080 17080
-  says 'can put sta back into rotation'
+  says 'would put sta back into rotation'
 }
 
 case_names_may_differ_by_backend_and_several_files_may_have_them() {
@@ -91,6 +91,20 @@ case_names_may_differ_by_backend_and_several_files_may_have_them() {
   init
   hz 0 run preflight
   drains 16080 17080 8080
+}
+
+case_a_station_returns_if_earlier_backends_track_a_later_one() {
+  start 'listen proxy' 'bind :16080' 'server sta 10.9.1.2:16080 track mirror/sta' 'server stb 10.9.2.2:16080 track mirror/stb' \
+    'listen mirror' 'bind :17080' "$(servers 17080 sta stb)" \
+    'listen tls' 'bind :17443' 'server sta 10.9.1.2:17443 track proxy/sta' 'server stb 10.9.2.2:17443 track proxy/stb'
+  init
+  hz 0 deactivate --on sta --dryrun
+  says 'a reload or restart of HAProxy would put sta back'
+  hz 0 deactivate --on sta --yes
+  hz 4 status
+  says 'out for maintenance'
+  hz 0 activate --on sta --yes
+  drains 16080 17080
 }
 
 case_one_section_may_have_all_ports_and_a_backup_server() {

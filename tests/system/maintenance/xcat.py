@@ -62,16 +62,16 @@ def own_lines_stay_on_a_serving_node_and_are_named_and_kept_elsewhere(hosts: Hos
     for node in NODES:
         hosts.on(node, f"echo '{OPTION}' >>/etc/dhcpd.conf; rm -f /etc/dhcpd.conf.hawiz-*")
     hosts.hawiz("failover", "--dryrun", says="/etc/dhcpd.conf has: option voip-tftp-server")
-    hosts.hawiz("failover", "--yes", says=f"/etc/dhcpd.conf no longer has: {OPTION}")
+    hosts.hawiz("failover", "--yes", says="/etc/dhcpd.conf no longer has: option voip-tftp-server")
     assert OPTION in hosts.on(second, "cat /etc/dhcpd.conf.hawiz-2*")
     started = hosts.on(second, "systemctl show -p MainPID named dhcpd")
     hosts.hawiz("activate", "--on", second, "--yes")
     assert hosts.on(second, "systemctl show -p MainPID named dhcpd") == started
     host = "#xCAT host declaration for cn1 aka host cn1 start\nhost cn1 {\n} #xCAT host declaration for cn1 aka host cn1 end"
-    hosts.on(first, f"cp /etc/dhcpd.conf /etc/dhcpd.conf.hawiz-generated; echo '{host}' >>/etc/dhcpd.conf")
+    hosts.on(first, f"echo '{host}' >>/etc/dhcpd.conf")
     assert "host cn1" not in hosts.hawiz("failover", "--dryrun"), "makedhcp -a has written it"
     hosts.on(first, "echo 'option own 1;' >>/etc/dhcpd.conf")
-    assert "/etc/dhcpd.conf has: option own 1;" in " ".join(hosts.attempt("check", "failover")[1].split())
+    assert "option own" in " ".join(hosts.attempt("check", "failover")[1].split())
 
 
 def own_zones_and_hosts_outlast_the_commands_of_xcat(hosts: Hosts) -> None:
@@ -89,6 +89,45 @@ def own_zones_and_hosts_outlast_the_commands_of_xcat(hosts: Hosts) -> None:
     hosts.on(first, 'mkdir /etc/xcat/zones; echo \'zone "lab" { type master; file "db.lab"; };\' >/etc/xcat/zones/named.conf')
     assert "lacks the zone file db.lab" in " ".join(hosts.attempt("check", "failover")[1].split())
     hosts.site.write_text(site)
+
+
+def what_xcat_generates_is_no_manual_edit(hosts: Hosts) -> None:
+    first, _ = active(hosts)
+    hosts.on(first, f"{XCAT}; chdef {NETWORK} ntpservers=10.5.106.1; makedhcp -n; grep 10.5.106.1 /etc/dhcpd.conf")
+    assert "manual edits" not in hosts.hawiz("check", "failover")
+    assert "no longer has" not in hosts.hawiz("failover", "--yes")
+    hosts.on(serving(hosts)[0], f"{XCAT}; chdef {NETWORK} ntpservers={VIP}")
+
+
+def a_site_with_external_dns_fails_over(hosts: Hosts) -> None:
+    first, second = active(hosts)
+    for node in NODES:
+        hosts.on(node, f"grep -v {VIP} /etc/resolv.conf >/root/resolv || :; cat /root/resolv >/etc/resolv.conf")
+    hosts.on(first, f"{XCAT}; chdef -t site externaldns=1; systemctl stop named")
+    hosts.hawiz("status")
+    hosts.hawiz("failover", "--yes")
+    hosts.on(second, f"! systemctl -q is-active named && systemctl -q is-active dhcpd && ! grep {VIP} /etc/resolv.conf")
+    # A name server that runs beside the external one moves too.
+    hosts.on(second, "systemctl start named")
+    hosts.hawiz("failover", "--yes")
+    hosts.on(first, f"{XCAT}; systemctl is-active named; chdef -t site externaldns=")
+
+
+def a_target_that_has_an_old_copy_of_the_share_is_refused(hosts: Hosts) -> None:
+    first, second = active(hosts)
+    hosts.on(second, "cp -a /HA/etc/xcat /root/copy; touch -d yesterday /root/copy/hawiz-tables; mount --bind /root/copy /HA/etc/xcat")
+    hosts.hawiz("failover", "--yes", code=4, says="so /HA is another copy")
+    hosts.on(second, "umount /HA/etc/xcat; rm -r /root/copy")
+    hosts.on(first, "systemctl is-active xcatd")
+    assert "old copy" not in hosts.hawiz("failover", "--dryrun")
+
+
+def the_dry_run_lists_each_change_on_one_screen(hosts: Hosts) -> None:
+    first, _ = active(hosts)
+    short, long = (hosts.attempt("deactivate", "--on", first, "--dryrun", *more)[1] for more in ([], ["-v"]))
+    assert all(f"systemctl {verb} {unit}" in short for verb in ("disable", "stop") for unit in ("xcatd", "named", "postgresql"))
+    assert "goconserver" not in short and "$" not in long, long
+    assert len(short.splitlines()) <= 40 and len(long.splitlines()) <= 120, long
 
 
 def a_site_file_with_other_names_is_refused_before_the_stop(hosts: Hosts) -> None:
@@ -234,6 +273,10 @@ STORY = Story(
         a_node_is_set_up_while_the_other_one_serves,
         own_lines_stay_on_a_serving_node_and_are_named_and_kept_elsewhere,
         own_zones_and_hosts_outlast_the_commands_of_xcat,
+        what_xcat_generates_is_no_manual_edit,
+        a_site_with_external_dns_fails_over,
+        a_target_that_has_an_old_copy_of_the_share_is_refused,
+        the_dry_run_lists_each_change_on_one_screen,
         a_site_file_with_other_names_is_refused_before_the_stop,
         a_target_whose_database_would_not_admit_it_is_refused,
         a_web_server_that_delivers_nothing_gives_no_service,

@@ -94,10 +94,11 @@ impl Plan {
         self.procedure.activates() || self.procedure == Procedure::Deactivate
     }
 
-    /// Whether a change of such a plan is too small to be shown: the record of the active node, or a script with an empty `short`.
+    /// Whether a change of such a plan only writes a record of hawiz: that of the active node, or a shipped script with an empty `short`.
     pub fn is_minor(&self, step: &Step) -> bool {
         let StepKind::Change(change) = &step.what else { return false };
-        let is_unnamed = || self.short_forms.get(&step.instance).is_some_and(|short| short.render().is_empty());
+        let is_unnamed =
+            || self.is_shipped() && self.short_forms.get(&step.instance).is_some_and(|short| short.render().is_empty());
         self.moves_service()
             && !change.tty
             && !matches!(change.undo, Undo::NoReturn(_) | Undo::Manual(_))

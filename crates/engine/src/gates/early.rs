@@ -274,9 +274,8 @@ fn foresee_gate(cx: &mut Context, number: usize) -> EngineResult<LaterGate> {
     let is_in_outage = stage.gate == Gate::Ask
         && stage.steps.iter().any(Step::is_change)
         && cx.run.prompter.is_interactive()
-        && plan.lost_node().is_none()
         && plan.failover.is_some()
-        && (first > plan.release_begins() || !plan.exclusive);
+        && (plan.lost_node().is_some() || first > plan.release_begins() || !plan.exclusive);
     if !cx.run.state.has_started(stage)
         && let Some(gate) = foresee_conditions(cx, number)?
     {
@@ -323,6 +322,10 @@ fn foresee_conditions(cx: &mut Context, number: usize) -> EngineResult<Option<La
         let request = LookRequest { id: &stage.id, title, deadline, node, look, purpose };
         match (purpose, gate::look_early(cx, request, is_preview)?) {
             (_, None) if lacks_answer(cx, stage) => return Ok(Some(LaterGate::Wait)),
+            // It would ask about results that its condition has just found.
+            (LookPurpose::When, Some(LookAnswer::No)) if !stage.steps.iter().any(Step::is_change) => {
+                return Ok(Some(LaterGate::Nothing));
+            }
             // An earlier stage may make it true.
             (LookPurpose::When, Some(LookAnswer::No)) => return Ok(Some(LaterGate::Wait)),
             (LookPurpose::Before, Some(LookAnswer::Yes)) => return Ok(Some(LaterGate::Nothing)),

@@ -37,6 +37,16 @@ haproxy_rows() {
   *) printf '%s: %s\n' "$2" "$_rows" >&2; return 126 ;;
   esac
 }
+_haproxy_admin_state() {
+  # SOCKET BACKEND SERVER: the bits that haproxy_is describes. 2 and 16 come from a tracked server
+  _rows=$(haproxy_rows "$1" "$2") || return $?
+  printf '%s\n' "$_rows" | awk -v s="$3" '$1 == s { print $3; found = 1 } END { exit found ? 0 : 126 }'
+}
+_haproxy_set_state() {
+  # SOCKET BACKEND SERVER STATE FOLDER: without waiting for it. The last server that is up stays in service
+  [ "$4" = ready ] || haproxy_spare "$1" "$2" "$3" || return
+  haproxy_tell "$1" set server "$2/$3" state "$4" && haproxy_keep "$1" "$2" "$5"
+}
 haproxy_obeys() {
   # SOCKET SERVER BACKEND...: a guard. Does HAProxy take orders here, about this
   # server? 1: never by this socket and login, 4: not as things are now
@@ -73,7 +83,7 @@ _haproxy_may_return() {
   set -- "$1" "$2" "$3" "${4-}" $(printf '%s\n' "$_rows" | awk -v s="$3" '$1 == s { print $3, $5, $6 }')
   if [ $((${5-0} & 18)) != 0 ]; then
     echo "$3 in $2 is out of service because the server that it tracks (\`track\`) is: make that one ready first"
-    return 1
+    return 4
   fi
   [ -n "$4" ] && [ -r "$4/$2.state" ] && _set=$(_haproxy_settings "$1" "$2" 2>/dev/null) || return 0
   _port=$(printf '%s\n' "backend $2" "$_set" | grep -v ':[-+][0-9]' | haproxy_servers - "$2" |
