@@ -71,12 +71,6 @@ xcat_others_at_boot() {
   echo "${enabled:-none}"
 }
 
-# _xcat_starts_at_boot UNIT: the usual answer needs only one request to systemd.
-_xcat_starts_at_boot() {
-  [ "$(systemctl is-enabled "$1" 2>/dev/null)" != disabled ] || { echo "$1 is disabled"; return 1; }
-  service_boot_is enabled "$1"
-}
-
 # xcat_running_not_at_boot: xCAT's units that run, and that are disabled
 xcat_running_not_at_boot() {
   others=$(xcat_others_running) || return 126

@@ -78,3 +78,23 @@ fn each_file_is_short_and_begins_with_the_procedures_of_a_failover() {
         }
     }
 }
+
+#[test]
+fn a_script_calls_only_those_functions_of_the_catalogue_that_it_gets() {
+    use hawiz_core::catalog::Library;
+    let folders = sorted(&testkit::project().join("playbooks")).into_iter().filter(|entry| entry.is_dir());
+    let files = folders.flat_map(|folder| sorted(&folder)).filter(|file| file.extension().is_some_and(|it| it == "sh"));
+    let texts = Vec::from_iter(files.map(|file| std::fs::read_to_string(file).unwrap()));
+    let library = Library::read();
+    for text in &texts {
+        // A call begins a command. A variable may have the same name.
+        let commands = text
+            .lines()
+            .filter(|line| !line.trim_start().starts_with('#'))
+            .flat_map(|line| line.split(['(', '{', ';', '|', '&', '!']));
+        for word in commands.filter_map(|command| command.split_whitespace().next()).filter(|word| word.contains('_')) {
+            let is_missing = !library.called(&[word]).is_empty() && library.called_by_script(&[word]).is_empty();
+            assert!(!is_missing || texts.iter().any(|text| text.contains(&format!("\n{word}()"))), "{word}");
+        }
+    }
+}

@@ -34,6 +34,11 @@ _host_unit_runs() {
   echo "systemd does not tell whether $* runs" >&2
   exit 126
 }
+_host_unit_starts_at_boot() {
+  # UNIT: the usual answer, no, needs only one request to systemd
+  [ "$(systemctl is-enabled "$1" 2>/dev/null)" != disabled ] || { echo "$1 is disabled"; return 1; }
+  service_boot_is enabled "$1"
+}
 _host_keep_units() {
   # PROPERTY,... UNIT...: reads them at once. _host_units then uses these values for the rest of this check
   local _properties="$1"
