@@ -117,7 +117,7 @@ _pm_is_member() {
     echo "the cluster calls this node $own_name. Rename [nodes.$node] in the site file"
     return 1
   fi
-  echo "$node: $own_state"
+  echo "$own_state"
   [ "$own_state" = online ] || [ "$own_state" = standby ]
 }
 

@@ -27,7 +27,7 @@ _pm_end_preference() {
 # _pm_has_no_preference: fails if a run that was killed has left it.
 _pm_has_no_preference() {
   in_cib "//rsc_location[@id='hawiz-failover']" || { [ $? = 1 ] && return 0 || return 126; }
-  echo "a move has left the constraint hawiz-failover. If none is running: cibadmin --delete --xpath \"//*[@id='hawiz-failover']\""
+  echo "a move has left the constraint hawiz-failover"
   return 1
 }
 
@@ -117,12 +117,13 @@ _pm_leave_standby() {
   _pm_settle
 }
 
-# _pm_left_over [prefer]: prints the constraints that `pcs resource move` or `ban` has left for the service, with commas, or `none`.
+# _pm_left_over [PATTERN]: prints the constraints that earlier moves have left for the service, with commas, or `none`. Their ids begin
+# with cli-prefer, cli-ban or hawiz-failover.
 _pm_left_over() {
   left_rows=$(_pm_service) && left_xml=$(cibadmin --query --scope constraints) || return
-  { printf '%s\n' "$left_rows"; printf '%s\n' "$left_xml" | tags rsc_location "rsc id"; } | awk -v "kind=${1:-prefer|ban}" '
+  { printf '%s\n' "$left_rows"; printf '%s\n' "$left_xml" | tags rsc_location "rsc id"; } | awk -v "kind=${1:-cli-prefer|cli-ban|hawiz-failover}" '
     NF == 7 && $3 != "clone" { ours[$1]; ours[$2] }
-    NF == 2 && ($1 in ours) && $2 ~ "^cli-(" kind ")-" { ids = ids "," $2 }
+    NF == 2 && ($1 in ours) && $2 ~ "^(" kind ")(-|$)" { ids = ids "," $2 }
     END { print ids == "" ? "none" : substr(ids, 2) }'
 }
 
@@ -146,6 +147,6 @@ _pm_has_no_left_over() {
   _pm_holds >/dev/null 2>&1 || _node_skip "the active node checks it"
   left=$(_pm_left_over) || return 126
   [ "$left" != none ] || return 0
-  if _pm_spare_nodes "$node" >/dev/null 2>&1; then left=$(_pm_left_over prefer) || return 126; fi
+  if (_pm_choose_move "$node") >/dev/null 2>&1; then left=$(_pm_left_over 'cli-prefer|hawiz-failover') || return 126; fi
   [ "$left" = none ] || { echo "an earlier move has left $(echo "$left" | sed 's/,/, /g'). To remove that: hawiz run clear"; return 1; }
 }

@@ -106,10 +106,10 @@ _pm_is_in_site() {
 
 # _pm_preferences: names what may decide the place of the group.
 _pm_preferences() {
-  preferring_rows=$(_pm_members) && preferring_xml=$(cibadmin --query --scope constraints) || return
+  preferring_rows=$(_pm_service) && preferring_xml=$(cibadmin --query --scope constraints) || return
   { printf '%s\n' "$preferring_rows"; printf '%s\n' "$preferring_xml" | tags rsc_location "rsc id"; } | awk '
     NF == 7 { ours[$1]; ours[$2] }
-    NF == 2 && ($1 in ours) { named = named ", " $2 ($2 ~ /^cli-/ ? " (left by an earlier move: hawiz run clear)" : "") }
+    NF == 2 && ($1 in ours) { named = named ", " $2 ($2 ~ /^(cli-|hawiz-failover)/ ? " (left by an earlier move: hawiz run clear)" : "") }
     END { print (named == "" ? "its scores (crm_simulate --live-check --show-scores)" : "its constraints:" substr(named, 2)) }'
 }
 
@@ -226,8 +226,8 @@ _pm_simulate() {
   export CIB_file="$copies/cib" CIB_shadow_dir="$copies"
   case $1 in
     standby) crm_attribute --node "$2" --name standby --update on >&2 || return ;;
-    constraint) _pm_delete_constraints "$(_pm_left_over prefer)" >&2 || return ;;
-    return) _pm_simulate_return "$2" || return ;;
+    constraint) _pm_delete_constraints "$(_pm_left_over cli-prefer)" >&2 || return ;;
+    return) _pm_forget_preference >&2 && _pm_simulate_return "$2" || return ;;
     clear) _pm_delete_constraints "$(_pm_left_over)" >&2 || return ;;
   esac
   if [ "${3:--}" != - ]; then

@@ -8,6 +8,9 @@ _pm_promoted_on() {
   echo ",$(printf '%s\n' "$rows" | awk -v "name=$1" '$5 == "promoted" && $6 == name && !seen[$2]++ { print $2 }' | paste -s -d , -),"
 }
 
+# _pm_promoted_names NODE: prints them for the end of a list.
+_pm_promoted_names() { _pm_promoted_on "$1" | tr , '\n' | awk 'NF { printf ", the promoted %s", $1 }'; }
+
 # _pm_are_promoted LIST NODE: fails if one of them is not promoted there.
 _pm_are_promoted() {
   local promoted id
@@ -42,6 +45,33 @@ _pm_unfit_copies() {
         else if (score[id, name[i]] ~ /^-/) print id " has the promotion score " score[id, name[i]] " on " name[i]
       }
     }' | sort -u
+}
+
+# _pm_has_fit_copies NODE: fails if there is such a resource.
+_pm_has_fit_copies() {
+  local unfit
+  _pm_service 2>/dev/null | grep -q ' promotable ' || _node_skip "no promotable resource is tied to $group"
+  unfit=$(_pm_unfit_copies "$1" | _pm_one_line)
+  [ -z "$unfit" ] || { echo "$unfit"; return 1; }
+}
+
+# _pm_has_caught_up DESTINATION: on the promoted node. By default, PostgreSQL's agents offer a copy however far it lags, and its
+# promotion then fails after the primary has stopped. Both call a standby by the name of its node. `-` means any.
+# shellcheck disable=SC2154 # hawiz sets `node`.
+_pm_has_caught_up() {
+  local id user host port written lag tries=50
+  id=$(_pm_service | awk -v "name=$node" '$4 ~ /:pgsql(ms)?$/ && $5 == "promoted" && $6 == name { print $1; exit }')
+  [ -n "$id" ] || _node_skip "no PostgreSQL is promoted on $node"
+  user=$(parameter "$id" system_user)$(parameter "$id" pgdba) host=$(parameter "$id" pghost) port=$(parameter "$id" pgport)
+  ask() { (cd / && PGCONNECT_TIMEOUT=3 runuser -u "${user:-postgres}" -- psql -XAtw ${host:+-h "$host"} -p "${port:-5432}" -d template1 -c "$1"); }
+  written=$(ask "select pg_current_wal_flush_lsn()" 2>/dev/null) || _node_skip "psql cannot ask the server, so only the agent's score counts"
+  while lag=$(ask "select flush_lsn >= '$written' and '$written' - replay_lsn <= 64 * 2 ^ 20, application_name,
+      pg_size_pretty('$written' - replay_lsn) from pg_stat_replication where '$1' in ('-', application_name) order by 1 desc nulls last limit 1"); do
+    case $lag in t\|*) return 0 ;; '') _node_skip "no standby has the name of the node, so only the agent's score counts" ;; esac
+    [ $((tries -= 1)) != 0 ] || { lag=${lag#*|}; echo "${lag%|*} stays ${lag#*|} behind, so its promotion would fail or take long"; return 1; }
+    sleep 0.1
+  done
+  return 126
 }
 
 # _pm_simulate_scores SOURCE DESTINATION: exchanges their promotion scores in the copy of the configuration. An agent gives the promoted

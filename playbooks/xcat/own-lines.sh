@@ -47,16 +47,38 @@ _xcat_accepts_configs() {
   done
 }
 
-# _xcat_foreign_lines FILE: prints what xCAT cannot have written from its tables: the zones without its key, the hosts without its
-# comment, and the options that its plugin for DHCP does not know.
+# _xcat_serves_own_lines: fails if the active node has lost some, as by a `makedhcp -n` of the operator.
+_xcat_serves_own_lines() {
+  xcat_serves || _node_skip "$node is not active"
+  for config in $(xcat_configs dns; xcat_configs dhcp); do
+    own=$own_lines/${config##*/}
+    if [ -s "$own" ] && (own_lines='' && _xcat_has_extra_lines "$own" "$config"); then echo "$config lacks lines of $own"; return 1; fi
+  done
+}
+
+# _xcat_foreign_lines FILE: prints what xCAT cannot have written from its tables, and `own_lines` does not bring back: the zones without
+# its key, the hosts without its comment, and the options and statements that its code for DHCP does not know.
 _xcat_foreign_lines() {
-  sed '/^# hawiz: begin of /,/^# hawiz: end of /d' "$1" | awk -v "plugin=$XCATROOT/lib/perl/xCAT_plugin/dhcp.pm" '
-    BEGIN { while ((getline line <plugin) > 0) for (i = split(line, words, /[^-_.A-Za-z0-9]+/); i; i--) known[words[i]] }
+  own=${1%.hawiz-*}
+  own=${own_lines:+$own_lines/${own##*/}}
+  [ -s "$own" ] || own=/dev/null
+  code_of_dhcp=$(find "$XCATROOT/lib/perl/xCAT_plugin/dhcp.pm" "$XCATROOT/lib/perl/xCAT/DHCP" -name '*.pm' 2>/dev/null) || :
+  # shellcheck disable=SC2086 # Paths without blanks.
+  sed '/^# hawiz: begin of /,/^# hawiz: end of /d' "$1" | awk -v "file=${1##*/}" '
+    function found(what) { if (!seen[what]++ && part == "file") print what }
+    part == "code" { for (i = split($0, words, /[^-_.A-Za-z0-9]+/); i; i--) known[words[i]]; has_code = 1; next }
     /^#xCAT host declaration .* start$/, /#xCAT host declaration .* end$/ { next }
-    $1 == "host" { sub(/[{].*/, "", $2); print "host " $2 }
-    $1 == "option" && !($2 in known) && !seen[$2]++ { print "option " $2 }
+    $1 == "host" { sub(/[{].*/, "", $2); found("host " $2); is_in_host = 1 }
+    $1 == "option" && !($2 in known) { found("option " $2) }
+    has_code && file ~ /^dhcpd/ && !is_in_host && $1 ~ /^[a-z][-a-z]*;?$/ && /;/ {
+      split($0, words, /[ \t;]+/); i = words[1] == "" ? 2 : 1
+      if (!(words[i] in known)) found(words[i])
+      else if (words[i] ~ /^(allow|deny|ignore)$/ && !(words[i + 1] in known)) found(words[i] " " words[i + 1])
+    }
+    /[}]/ { is_in_host = 0 }
     $1 == "zone" && $2 ~ /^"/ { zone = $2 }
     /xcat_key|^\t\tkey |type[ \t]+hint/ { zone = "" }
     { depth += gsub(/[{]/, "{") - gsub(/[}]/, "}") }
-    zone != "" && !depth && /[}]/ { print "zone " zone; zone = "" }' | head -n 5 | paste -s -d '|' - | sed 's/|/ | /g'
+    zone != "" && !depth && /[}]/ { found("zone " zone); zone = "" }' part=code $code_of_dhcp part=own "$own" part=file - |
+    head -n 5 | paste -s -d '|' - | sed 's/|/ | /g'
 }

@@ -32,7 +32,7 @@ xcat_read() {
   read -r read_at read_keys </proc/uptime
   for read_type in "$@"; do
     case $read_type in
-      site) read_keys=domain,dhcpbackend,master,nameservers,ntpservers,logservers ;;
+      site) read_keys=domain,dhcpbackend,externaldns,master,nameservers,ntpservers,logservers ;;
       network) read_keys=net,mask,mgtifname,tftpserver,nameservers,ntpservers,logservers,gateway ;;
       *) read_keys=ip,mac,nicips,otherinterfaces,hostnames,groups,servicenode,xcatmaster,tftpserver,nfsserver,conserver ;;
     esac
@@ -63,6 +63,14 @@ xcat_mgtifname() {
   of_nets=$(xcat_read network) || return $?
   printf '%s\n' "$of_nets" | awk -v net="$network:" '$2 == net { found = 1; if (sub(/^[^=]* mgtifname=/, "")) print } END { exit !found }' ||
     { echo "xCAT's networks table has no $network" >&2; return 1; }
+}
+
+# _xcat_interfaces: prints that interface, and the one that they should name.
+_xcat_interfaces() {
+  found=$(xcat_mgtifname)
+  wanted=$label                                           # Kea finds no interface by a label; ISC's dhcpd does not mind
+  case $dhcp_unit in *kea*) wanted=$nic ;; esac
+  echo "${found:-none} $wanted"
 }
 
 # xcat_awk ATTRIBUTES PROGRAM [NAME=VALUE...]: runs the program after these lines and /etc/hosts were read. It gets of[TYPE, OBJECT, ATTRIBUTE],

@@ -178,6 +178,9 @@ _xcat_last_console() {
   esac
 }
 
+# _xcat_configure_console: both commands also start the server.
+_xcat_configure_console() { case $console_unit in goconserver) makegocons ;; conserver) makeconservercf ;; esac; }
+
 # _xcat_running_console: prints the console server that runs, or `none`.
 _xcat_running_console() {
   for unit in goconserver conserver; do

@@ -5,24 +5,33 @@
 use super::Observations;
 use super::layout::count;
 use hawiz_core::catalog::Subject;
-use hawiz_core::plan::{LookPurpose, Plan, Step, StepKind};
+use hawiz_core::plan::{Look, LookPurpose, Plan, Step, StepKind};
 
 /// The exit code of the catalogue's check before a stop or a disabling, if there is nothing to stop or to disable.
 const NO_SUCH_UNIT: i32 = 3;
 
-/// Whether the node lacks what the change is for, as far as that is known before its turn: its unit does not exist, or its condition
-/// skips `none`, which a playbook captures if the node has no such unit or name.
-pub fn has_no_object(plan: &Plan, step: &Step, looks: Option<&Observations>) -> bool {
-    let (StepKind::Change(change), Some(looks)) = (&step.what, looks) else { return false };
-    let is_none = |key: &str| plan.value(&looks.values, key) == Some("none".into());
-    let is_for_none = match plan.short_forms.get(&step.instance) {
-        Some(short) => short.variables().any(is_none),
-        None => !change.kind.is_script() && change.run.wants.iter().any(|want| is_none(&want.key)),
+/// The answer of a condition that only compares a value, such as `[ "$unit" != none ]`. No change can alter it.
+pub fn fixed_answer(condition: Option<&Look>, looks: Option<&Observations>) -> Option<bool> {
+    let (look, text) = condition.map(|look| (look, look.command.text.to_display()))?;
+    let ["[", variable, operator @ ("=" | "!="), word, "]"] = Vec::from_iter(text.split_whitespace())[..] else {
+        return None;
     };
-    let before = looks.one(&step.instance, LookPurpose::Before);
-    let lacks_unit = change.kind.concerns(&[Subject::Unit, Subject::UnitAtBoot])
-        && before.is_some_and(|it| it.looked.code == Some(NO_SUCH_UNIT));
-    step.when.is_some() && (is_for_none || step.title.variables().any(is_none)) || lacks_unit && plan.moves_service()
+    let name = variable.strip_prefix("\"$")?.strip_suffix('"')?;
+    let value = looks?.values.get(&look.command.wants.iter().find(|want| want.var == name)?.key)?;
+    let is_plain = word.chars().all(|c| c.is_alphanumeric() || ",-_".contains(c));
+    is_plain.then(|| (value.to_display() == word) ^ (operator == "!=") ^ look.not)
+}
+
+/// Whether the node lacks what the change is for, as far as that is known before its turn: its unit does not exist, or its condition
+/// is false for good.
+pub fn has_no_object(plan: &Plan, step: &Step, looks: Option<&Observations>) -> bool {
+    let before = looks.and_then(|looks| looks.one(&step.instance, LookPurpose::Before));
+    let is_of_unit =
+        matches!(&step.what, StepKind::Change(it) if it.kind.concerns(&[Subject::Unit, Subject::UnitAtBoot]));
+    let lacks_unit = is_of_unit && before.is_some_and(|it| it.looked.code == Some(NO_SUCH_UNIT));
+    // Another procedure may install the unit first. Those of the shipped exclusive systems install no package.
+    let stays_missing = lacks_unit && (plan.moves_service() || plan.is_shipped() && plan.exclusive);
+    step.is_change() && fixed_answer(step.when.as_ref(), looks) == Some(false) || stays_missing
 }
 
 /// The line for so many [records](Plan::is_minor). `key` is what the operator types to see them.

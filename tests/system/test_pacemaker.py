@@ -255,8 +255,11 @@ def test_a_promotable_resource_moves_with_the_group_if_its_agent_allows_that(pai
     pair.hawiz(0, "status")
     said = pair.hawiz(0, "failover")
     assert said.index(f"demote db-clone on {source} and promote it on {target}") < said.index("[y]es")
-    assert (pair.place_of("webapp"), promoted_on(pair)) == (target, target) and "on standby until" not in said
+    assert (pair.place_of("webapp"), promoted_on(pair)) == (target, target) and "on standby" not in said
     pair.hawiz(0, "status")
+    pair.run(f"crm_resource --ban --promoted --resource db-clone --node {source}")
+    assert f"has left cli-ban-db-clone-on-{source}" in pair.hawiz(NOT_READY, "status")
+    pair.hawiz(0, "run", "clear")
     pair.run(f"crm_attribute --node {source} --lifetime reboot --name master-db --update -1000")
     before = pair.run("cibadmin --query --scope configuration")
     for words in (("failover",), ("run", "drain", "--on", target)):
@@ -278,6 +281,11 @@ def test_the_constraints_of_earlier_moves_are_removed(pair: Pair) -> None:
     for command in ("status", "failover"):
         assert "hawiz run clear" in pair.hawiz(NOT_READY, command)
     pair.hawiz(0, "run", "clear")
+    assert (pair.place_of("webapp"), pair.constraints()) == (target, before)
+    # The target of a move was fenced, so that the move could not remove its constraint.
+    pair.hawiz(0, "run", "drain", "--on", source)
+    pair.add("constraints", f'<rsc_location id="hawiz-failover" rsc="web" node="{source}" score="INFINITY"/>')
+    assert "will then move" not in pair.hawiz(0, "run", "back", "--on", source)
     assert (pair.place_of("webapp"), pair.constraints()) == (target, before)
     pair.hawiz(0, "status")
 

@@ -2,8 +2,9 @@
 //!
 //! Invariant: the totals say "at most" if any change that they count has a mark.
 
-use super::status::{StepStatus, dry_run_status, stage_done, stage_skipped};
+use super::status::{StepStatus, dry_run_status, stage_applies, stage_done, stage_skipped};
 use crate::ui::Observations;
+use crate::ui::bookkeeping::fixed_answer;
 use hawiz_control::certainty::Certainty;
 use hawiz_core::plan::{LookAnswer, LookPurpose, Plan, Stage, Step, StepKind};
 use std::collections::HashMap;
@@ -11,7 +12,9 @@ use std::collections::HashMap;
 /// `may_be_done`: it is in effect now, or an earlier step makes the same change.
 pub(crate) fn certainty_of(stage: &Stage, step: &Step, looks: Option<&Observations>, may_be_done: bool) -> Certainty {
     let condition = looks.and_then(|looks| looks.one(&stage.id, LookPurpose::When));
-    if stage.when.is_some() && !condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes) {
+    let applies =
+        condition.is_some_and(|it| it.looked.answer == LookAnswer::Yes) || stage_applies(stage, looks) == Some(true);
+    if stage.when.is_some() && !applies {
         return Certainty::IfApplicable;
     }
     if may_be_done || is_conditional(step, looks) { Certainty::IfNeeded } else { Certainty::Certain }
@@ -26,7 +29,8 @@ fn is_conditional(step: &Step, looks: Option<&Observations>) -> bool {
         Some(before) => before.looked.answer == LookAnswer::Unsettled && step.reverses.is_empty(),
         None => step.done().is_some_and(|done| !done.command.wants.is_empty()),
     });
-    step.when.is_some() || is_script && is_open && !step.exclusive
+    step.when.is_some() && fixed_answer(step.when.as_ref(), looks) != Some(true)
+        || is_script && is_open && !step.exclusive
 }
 
 /// Whether one of the steps, once it has run, leaves nothing to do for the other.

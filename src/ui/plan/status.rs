@@ -4,7 +4,7 @@
 //! Dry runs, gates and the exit code of a dry run use the same states.
 
 use crate::ui::Observations;
-use crate::ui::bookkeeping::has_no_object;
+use crate::ui::bookkeeping::{fixed_answer, has_no_object};
 use crate::ui::labels::node_name;
 use hawiz_core::plan::{Check, LookAnswer, LookPurpose, OnFailure, Plan, Proof, Stage, Step, StepKind};
 use hawiz_core::records::active_node::{self, FailoverRefusal};
@@ -217,7 +217,14 @@ pub(crate) fn role_mismatch(plan: &Plan, looks: &Observations) -> Option<Failove
 }
 
 pub(crate) fn stage_skipped(stage: &Stage, looks: Option<&Observations>) -> bool {
-    looks.and_then(|l| l.one(&stage.id, LookPurpose::When)).is_some_and(|s| s.looked.answer == LookAnswer::No)
+    let condition = looks.and_then(|l| l.one(&stage.id, LookPurpose::When));
+    condition.is_some_and(|s| s.looked.answer == LookAnswer::No) || stage_applies(stage, looks) == Some(false)
+}
+
+/// The [`fixed_answer`] of its condition.
+pub(crate) fn stage_applies(stage: &Stage, looks: Option<&Observations>) -> Option<bool> {
+    let condition = stage.preconditions().find(|(.., purpose)| *purpose == LookPurpose::When);
+    fixed_answer(condition.map(|(look, ..)| look), looks)
 }
 
 /// Whether the check `done` of the stage is true.

@@ -8,7 +8,7 @@ use crate::ui::change_lines::{ChangeLine, shared};
 use crate::ui::labels::location;
 use crate::ui::layout::{count, time_span, wrap_indented};
 use crate::ui::plan::certainty::{certainty_of, is_same_change};
-use crate::ui::plan::status::{stage_done, stage_skipped, with_early_values};
+use crate::ui::plan::status::{stage_applies, stage_done, stage_skipped, with_early_values};
 use crate::ui::plan::{StepStatus, remaining_text, step_status};
 use crate::ui::questions::gate::GateText;
 use crate::ui::short::in_columns;
@@ -150,7 +150,8 @@ pub fn remaining_changes<'p>(plan: &'p Plan, from: usize, looks: &Observations) 
         steps.map(move |step| (stage, step, is_open))
     };
     let mut changes: Vec<(&Step, Certainty)> = Vec::new();
-    for (stage, step, is_open) in plan.stages.iter().skip(from).flat_map(of_stage) {
+    let stages = plan.stages.iter().skip(from).filter(|stage| stage_applies(stage, Some(looks)) != Some(false));
+    for (stage, step, is_open) in stages.flat_map(of_stage) {
         let may_change = changes.iter().any(|(earlier, _)| !plan.stays_done(step, earlier));
         match step_status(step, Some(looks), !changes.is_empty()) {
             StepStatus::Skipped => {}

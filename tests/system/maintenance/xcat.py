@@ -95,8 +95,10 @@ def what_xcat_generates_is_no_manual_edit(hosts: Hosts) -> None:
     first, _ = active(hosts)
     hosts.on(first, f"{XCAT}; chdef {NETWORK} ntpservers=10.5.106.1; makedhcp -n; grep 10.5.106.1 /etc/dhcpd.conf")
     assert "manual edits" not in hosts.hawiz("check", "failover")
-    assert "no longer has" not in hosts.hawiz("failover", "--yes")
-    hosts.on(serving(hosts)[0], f"{XCAT}; chdef {NETWORK} ntpservers={VIP}")
+    hosts.on(first, f"{XCAT}; chdef {NETWORK} ntpservers={VIP}")
+    hosts.hawiz("deactivate", "--on", first, "--yes")
+    said = hosts.hawiz("activate", "--on", first, "--yes")
+    assert "manual edits" not in said and "no longer has" not in said, said
 
 
 def a_site_with_external_dns_fails_over(hosts: Hosts) -> None:
@@ -235,6 +237,10 @@ def own_lines_rules_and_a_second_address_move(hosts: Hosts) -> None:
         assert hosts.on(target, "cat /etc/dhcpd.conf").count(OPTION) == 1 and hosts.on(target, f"cat {rules}").count(rule) == 1
         assert [f"{address}/" in hosts.on(node, "ip -o addr") for node in (source, target)] == [False, True]
     hosts.hawiz("status")
+    hosts.on(first, f"{XCAT}; makedhcp -n; makedhcp -a")
+    hosts.hawiz("status", code=4, says="/etc/dhcpd.conf lacks lines of /etc/xcat/own-lines/dhcpd.conf")
+    hosts.on(first, f"echo '{OPTION}' >>/etc/dhcpd.conf")
+    assert "voip" not in hosts.hawiz("check", "failover")
     hosts.hawiz("uninstall", "--dryrun", says=f"has {address}/8 only until its next boot")
     hosts.on(first, f"ip addr del {address}/8 dev eth0")
     hosts.site.write_text(site)

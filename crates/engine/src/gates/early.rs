@@ -120,6 +120,9 @@ pub(crate) fn find_gates(cx: &mut Context, first_stage: usize) -> EngineResult<V
     let plan = cx.run.plan;
     let (mut gates, mut waits) = (Vec::new(), Vec::new());
     for (n, stage) in plan.stages.iter().enumerate().skip(first_stage) {
+        if stage.gate == Gate::Open && cx.run.prompter.is_interactive() {
+            gate::look_for_units(cx, stage)?;
+        }
         match foresee_gate(cx, n)? {
             LaterGate::Nothing => {}
             LaterGate::Ask(results) if keeps_early_answer(cx, stage, &results) => {}

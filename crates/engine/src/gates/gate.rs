@@ -15,7 +15,8 @@ use crate::run::preview;
 use crate::run::questions::{self, GateResults, GateState, gate_question};
 use crate::run::reply::LookRequest;
 use crate::{Context, EngineResult, Halt, is_to_be_repeated};
-use hawiz_core::plan::{Gate, LookAnswer, LookPurpose, Stage, Step};
+use hawiz_core::catalog;
+use hawiz_core::plan::{Gate, Location, LookAnswer, LookPurpose, Stage, Step, StepKind};
 use hawiz_core::question::{Answer, AnswerRecord};
 use hawiz_core::records::event::{AnsweredBy, Event, Outcome};
 use hawiz_core::records::run_state::EarlyAnswer;
@@ -105,6 +106,16 @@ pub(super) fn forecast_changes(cx: &mut Context, number: usize, from: usize) -> 
         results.extend(done.map(|done| (step.instance.clone(), crate::gates::early::state_word(done).into())));
     }
     Ok((pending, results))
+}
+
+/// Asks for the units that a stage would disable, because a question leaves out those that the node does not have.
+pub(super) fn look_for_units(cx: &mut Context, stage: &Stage) -> EngineResult {
+    let is_at_boot =
+        |step: &&Step| matches!(&step.what, StepKind::Change(it) if it.kind.concerns(&[catalog::Subject::UnitAtBoot]));
+    for step in stage.steps.iter().filter(is_at_boot).filter(|step| matches!(step.place, Location::Node(_))) {
+        is_already_done(cx, step, true)?;
+    }
+    Ok(())
 }
 
 /// Whether a change may still be made between the current stage and the one with this number.
