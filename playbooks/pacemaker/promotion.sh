@@ -66,9 +66,12 @@ _pm_has_caught_up() {
   ask() { (cd / && PGCONNECT_TIMEOUT=3 runuser -u "${user:-postgres}" -- psql -XAtw ${host:+-h "$host"} -p "${port:-5432}" -d template1 -c "$1"); }
   written=$(ask "select pg_current_wal_flush_lsn()" 2>/dev/null) || _node_skip "psql cannot ask the server, so only the agent's score counts"
   while lag=$(ask "select flush_lsn >= '$written' and '$written' - replay_lsn <= 64 * 2 ^ 20, application_name,
-      pg_size_pretty('$written' - replay_lsn) from pg_stat_replication where '$1' in ('-', application_name) order by 1 desc nulls last limit 1"); do
-    case $lag in t\|*) return 0 ;; '') _node_skip "no standby has the name of the node, so only the agent's score counts" ;; esac
-    [ $((tries -= 1)) != 0 ] || { lag=${lag#*|}; echo "${lag%|*} stays ${lag#*|} behind, so its promotion would fail or take long"; return 1; }
+      pg_size_pretty('$written' - replay_lsn) from pg_stat_replication where lower('$1') in ('-', lower(application_name)) order by 1 desc nulls last limit 1"); do
+    case $((tries -= 1)):$lag in
+      *:t\|*) return 0 ;;
+      0:) echo "the copy that would be promoted does not replicate from $node"; return 1 ;;
+      0:*) lag=${lag#*|}; echo "${lag%|*} stays ${lag#*|} behind, so its promotion would fail or take long"; return 1 ;;
+    esac
     sleep 0.1
   done
   return 126

@@ -111,3 +111,10 @@ _pm_keeps_quorum() {
       exit 1
     }'
 }
+
+# _pm_await_probes: after a crash, the first probe of a resource may fail. That failure must be recorded before the failures are cleared.
+_pm_await_probes() {
+  probe_tries=120
+  until _pm_is_member >/dev/null 2>&1 || [ $((probe_tries -= 1)) = 0 ]; do sleep 0.5; done
+  crm_resource --wait --timeout 60s >/dev/null 2>&1 || :
+}

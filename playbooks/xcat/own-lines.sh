@@ -52,7 +52,7 @@ _xcat_serves_own_lines() {
   xcat_serves || _node_skip "$node is not active"
   for config in $(xcat_configs dns; xcat_configs dhcp); do
     own=$own_lines/${config##*/}
-    if [ -s "$own" ] && (own_lines='' && _xcat_has_extra_lines "$own" "$config"); then echo "$config lacks lines of $own"; return 1; fi
+    if [ -s "$own" ] && own_lines='' _xcat_has_extra_lines "$own" "$config"; then echo "$config lacks lines of $own"; return 1; fi
   done
 }
 

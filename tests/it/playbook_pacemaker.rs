@@ -127,6 +127,22 @@ fn a_promotable_resource_is_named_in_the_words_of_each_version() {
 }
 
 #[test]
+fn a_copy_of_postgresql_must_replicate_and_have_caught_up() {
+    let copies =
+        [resource("db", "Promoted", "a"), resource("db", "Unpromoted", "b")].map(|it| it.replace("Dummy", "pgsqlms"));
+    let state = state(&[clone("db-clone", true, &copies), web()]);
+    let asked = |standby: &str| {
+        let psql = format!(
+            "parameter() {{ :; }}; sleep() {{ :; }}; runuser() {{ case $* in *pg_stat*) echo '{standby}' ;; *) echo 0/1 ;; esac; }}"
+        );
+        run(&state, &[tie("ip", "db-clone", "INFINITY")], &format!("{psql}; _pm_has_caught_up b"))
+    };
+    assert_eq!(asked("t|b|0 bytes"), (0, String::new()));
+    assert_eq!(asked("f|b|18 MB"), (1, "b stays 18 MB behind, so its promotion would fail or take long".into()));
+    assert_eq!(asked(""), (1, "the copy that would be promoted does not replicate from a".into()));
+}
+
+#[test]
 fn a_ban_by_lost_connectivity_is_named_as_such() {
     let with = |value: &str| {
         let attribute = format!(r#"<attribute name="pingd" value="{value}" expected="2000"/>"#);

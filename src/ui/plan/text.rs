@@ -178,7 +178,10 @@ impl<'a> TextWriter<'a> {
             self.tally.already += stage.steps.len();
             self.verbose_line(&format!("  {} the whole stage is already done", self.marks.already));
         } else {
-            let is_decision = stage.gate != Gate::Open && !stage.steps.iter().any(Step::is_change);
+            // A question about checks is not expected if its condition is false now.
+            let condition = self.looks.and_then(|looks| looks.one(&stage.id, LookPurpose::When));
+            let is_expected = condition.is_none_or(|it| it.looked.answer != LookAnswer::Unsettled);
+            let is_decision = stage.gate != Gate::Open && !stage.steps.iter().any(Step::is_change) && is_expected;
             let lists_checks = is_decision || !self.has_changes || self.looks.is_none();
             self.steps(&stage.steps, &places(stage, self.looks), false, lists_checks);
         }

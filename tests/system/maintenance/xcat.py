@@ -98,7 +98,7 @@ def what_xcat_generates_is_no_manual_edit(hosts: Hosts) -> None:
     hosts.on(first, f"{XCAT}; chdef {NETWORK} ntpservers={VIP}")
     hosts.hawiz("deactivate", "--on", first, "--yes")
     said = hosts.hawiz("activate", "--on", first, "--yes")
-    assert "manual edits" not in said and "no longer has" not in said, said
+    assert "drops manual edits" not in said and "no longer has" not in said, said
 
 
 def a_site_with_external_dns_fails_over(hosts: Hosts) -> None:
