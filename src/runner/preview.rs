@@ -10,7 +10,7 @@ use crate::runner::answer_flags::parse_overrides;
 use crate::runner::login_prompts::LoginPrompter;
 use crate::runner::{readiness, reading::Reading};
 use crate::ui::Style;
-use crate::ui::bookkeeping::has_no_object;
+use crate::ui::bookkeeping::lacks_unit;
 use crate::ui::labels::title;
 use crate::ui::layout::wrap_indented;
 use crate::ui::plan::status::{StepStatus, step_status};
@@ -85,7 +85,7 @@ fn of_node(
         }
         let status = step_status(step, Some(&seen), !preview.changes.is_empty());
         let is_due = !matches!(status, StepStatus::Already | StepStatus::Skipped);
-        if step.is_change() && is_due && !(has_final_values && has_no_object(plan, step, Some(&seen))) {
+        if step.is_change() && is_due && !lacks_unit(plan, step, Some(&seen)) {
             let is_likely = !is_unwanted(&stage.id) && !is_unwanted(&step.instance);
             // A change that is skipped now runs only after its values have changed.
             let is_final = is_likely && (has_final_values || step.runtime_vars().into_iter().next().is_none());

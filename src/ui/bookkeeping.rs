@@ -22,16 +22,19 @@ pub fn fixed_answer(condition: Option<&Look>, looks: Option<&Observations>) -> O
     is_plain.then(|| (value.to_display() == word) ^ (operator == "!=") ^ look.not)
 }
 
-/// Whether the node lacks what the change is for, as far as that is known before its turn: its unit does not exist, or its condition
-/// is false for good.
+/// Whether the node lacks what the change is for, as far as that is known before its turn: its unit, or the value that its condition
+/// asks for.
 pub fn has_no_object(plan: &Plan, step: &Step, looks: Option<&Observations>) -> bool {
+    step.is_change() && fixed_answer(step.when.as_ref(), looks) == Some(false) || lacks_unit(plan, step, looks)
+}
+
+/// Whether the unit of the change does not exist, and the plan does not install it. Neither a move of the service does, nor the set-up
+/// of a shipped exclusive system.
+pub fn lacks_unit(plan: &Plan, step: &Step, looks: Option<&Observations>) -> bool {
     let before = looks.and_then(|looks| looks.one(&step.instance, LookPurpose::Before));
-    let is_of_unit =
-        matches!(&step.what, StepKind::Change(it) if it.kind.concerns(&[Subject::Unit, Subject::UnitAtBoot]));
-    let lacks_unit = is_of_unit && before.is_some_and(|it| it.looked.code == Some(NO_SUCH_UNIT));
-    // Another procedure may install the unit first. Those of the shipped exclusive systems install no package.
-    let stays_missing = lacks_unit && (plan.moves_service() || plan.is_shipped() && plan.exclusive);
-    step.is_change() && fixed_answer(step.when.as_ref(), looks) == Some(false) || stays_missing
+    matches!(&step.what, StepKind::Change(change) if change.kind.concerns(&[Subject::Unit, Subject::UnitAtBoot]))
+        && before.is_some_and(|it| it.looked.code == Some(NO_SUCH_UNIT))
+        && (plan.moves_service() || plan.is_shipped() && plan.exclusive)
 }
 
 /// The line for so many [records](Plan::is_minor). `key` is what the operator types to see them.

@@ -81,21 +81,6 @@ case_a_user_who_cannot_read_the_data_gets_a_copy_only_after_setup() {
   hz run clone --on b --dryrun
 }
 
-case_what_positions_do_not_show_refuses_the_failover() {
-  once adopt
-  sql b "set sql_log_bin = 0; rename table app.account to app.hidden"
-  refused 4 "table app.account" failover --to b --yes
-  sql b "set sql_log_bin = 0; rename table app.hidden to app.account; alter table app.account add note text; alter user app account lock"
-  printf '%s\n' '[mysqld]' 'max_conections = 9' >"$dir/b/conf.d/70-typo.cnf"
-  refused 4 "\`login of app\` differs" check failover --to b --strict
-  rm "$dir/b/conf.d/70-typo.cnf"
-  [ "$(grep -o 'next start of .' "$dir/refused" | sort -u)" = "next start of b" ]
-  grep "not ready: .columns of app.account" "$dir/refused"
-  sql b "set sql_log_bin = 0; alter table app.account drop note; alter user app account unlock; stop all slaves; set global replicate_ignore_db = 'x'"
-  refused 4 "replication filter" failover --to b --yes
-  sql b "set global replicate_ignore_db = ''; change master 'main' to master_delay = 1; start all slaves"
-}
-
 case_a_client_that_is_not_connected_now_counts_by_its_account() {
   once adopt
   sql a "set sql_log_bin = 0; create user former; grant replication slave on *.* to former; create user cron@localhost"
@@ -110,6 +95,21 @@ case_a_client_that_is_not_connected_now_counts_by_its_account() {
   sql b "set global sql_mode = default"
   hz status
   sql a "drop user kiosk; set sql_log_bin = 0; drop user former, cron@localhost"
+}
+
+case_what_positions_do_not_show_refuses_the_failover() {
+  once adopt
+  sql b "set sql_log_bin = 0; rename table app.account to app.hidden"
+  refused 4 "table app.account" failover --to b --yes
+  sql b "set sql_log_bin = 0; rename table app.hidden to app.account; alter table app.account add note text; alter user app account lock"
+  printf '%s\n' '[mysqld]' 'max_conections = 9' >"$dir/b/conf.d/70-typo.cnf"
+  refused 4 "\`login of app\` differs" check failover --to b --strict
+  rm "$dir/b/conf.d/70-typo.cnf"
+  [ "$(grep -o 'next start of .' "$dir/refused" | sort -u)" = "next start of b" ]
+  grep "not ready: .columns of app.account" "$dir/refused"
+  sql b "set sql_log_bin = 0; alter table app.account drop note; alter user app account unlock; stop all slaves; set global replicate_ignore_db = 'x'"
+  refused 4 "replication filter" failover --to b --yes
+  sql b "set global replicate_ignore_db = ''; change master 'main' to master_delay = 1; start all slaves"
 }
 
 case_a_standby_that_had_a_filter_is_not_ready_until_it_is_cloned() {
