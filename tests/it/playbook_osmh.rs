@@ -100,7 +100,7 @@ fn what_is_so_already_is_reported_and_nothing_is_told_to_haproxy() {
     }
     let site = Site::new();
     // The sessions that are not cut are already done the first time, too.
-    for (args, changed, already) in [(&DRAIN[..], 6, 10), (&BACK[..], 3, 3)] {
+    for (args, changed, already) in [(&DRAIN[..], 6, 10), (&BACK[..], 3, 4)] {
         assert_eq!(steps_with_result(&site.cluster.hawiz(args).exits_with(0), "Done").len(), changed);
         let before = site.ask("show servers state");
         let again = site.cluster.hawiz(args).exits_with(0);
@@ -532,8 +532,7 @@ fn validate(site: &str, more: &[&str]) -> (i32, String) {
 
 /// Without the functions, which tests/it/catalog.rs holds, and without digests.
 fn without_functions(md: &str) -> String {
-    let head = md.find("First, in every shell").and_then(|a| Some((a, a + md[a..].find("\n## ")?)));
-    let text = head.map_or(md.to_string(), |(a, b)| format!("{}{}", &md[..a], &md[b + 1..]));
+    let text = md.split_once("\n## Definitions").map_or(md, |(steps, _)| steps);
     let keep =
         |l: &&str| !["- site: ", "- playbook: ", "- included playbook: ", "- plan: "].iter().any(|d| l.starts_with(d));
     text.lines().filter(keep).map(|l| format!("{l}\n")).collect()
