@@ -96,9 +96,14 @@ impl Plan {
 
     /// Whether a change of such a plan only writes a record of hawiz: that of the active node, or a shipped script with an empty `short`.
     pub fn is_minor(&self, step: &Step) -> bool {
+        let is_of_owner = matches!(&step.what, StepKind::Change(change) if change.kind.concerns(&[Subject::Owner]));
+        self.shares_next_question(step) && (is_of_owner || self.is_shipped())
+    }
+
+    /// Whether it is too small for a question of its own. In the site's own playbook, an empty `short` says so too.
+    pub fn shares_next_question(&self, step: &Step) -> bool {
         let StepKind::Change(change) = &step.what else { return false };
-        let is_unnamed =
-            || self.is_shipped() && self.short_forms.get(&step.instance).is_some_and(|short| short.render().is_empty());
+        let is_unnamed = || self.short_forms.get(&step.instance).is_some_and(|short| short.render().is_empty());
         self.moves_service()
             && !change.tty
             && !matches!(change.undo, Undo::NoReturn(_) | Undo::Manual(_))

@@ -51,7 +51,7 @@ pub(crate) fn ask_if_needed(cx: &mut Context, from: usize) -> EngineResult {
     Ok(())
 }
 
-/// If only [minor](hawiz_core::plan::Plan::is_minor) changes of the current stage are left, asks the next gate now, and names them
+/// If only [minor](hawiz_core::plan::Plan::shares_next_question) changes of the current stage are left, asks the next gate now, and names them
 /// there. Returns whether it has. A failover has one question anyway, and a prepared answer costs nobody a question.
 fn ask_later_gate_instead(cx: &mut Context, from: usize) -> EngineResult<bool> {
     let (plan, number) = (cx.run.plan, cx.run.position.stage);
@@ -68,7 +68,7 @@ fn ask_later_gate_instead(cx: &mut Context, from: usize) -> EngineResult<bool> {
     if !is_alone
         || !cx.run.prompter.is_interactive()
         || !is_asked(cx, stage)
-        || !left.iter().all(|step| plan.is_minor(step))
+        || !left.iter().all(|step| plan.shares_next_question(step))
     {
         return Ok(false);
     }
