@@ -41,7 +41,7 @@ fn remove(system: &System, named: &[String], args: &RunArgs) -> CommandResult {
     let nodes = removal::nodes_in_order(&present(system)?, all, named)?;
     let records = [format!("Remove hawiz's state files and run history from {}", nodes.join(", "))];
     if args.dryrun {
-        let exit = each_node(system, &Procedure::Uninstall, &nodes, |_| args);
+        let exit = each_node(system, &Procedure::Uninstall, &nodes, args);
         print_list(common, "Then:", &records);
         return exit;
     }
@@ -53,7 +53,7 @@ fn remove(system: &System, named: &[String], args: &RunArgs) -> CommandResult {
     print_list(common, "Then:", &records);
     print_unlikely_changes(common, previews.iter());
     let Some(agreed) = preview::ask(common, args, "uninstall")? else { return Ok(Exit::Declined) };
-    let exit = each_node(system, &Procedure::Uninstall, &nodes, |_| &agreed)?;
+    let exit = each_node(system, &Procedure::Uninstall, &nodes, &agreed)?;
     if !has_ended_well(exit) {
         return Ok(exit);
     }

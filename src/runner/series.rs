@@ -19,15 +19,9 @@ pub(crate) fn run_on(system: &System, procedure: &Procedure, node: Option<&str>,
 }
 
 /// Runs the procedure on each node, until a run does not end well. Returns the worst exit code.
-pub(crate) fn each_node<'a>(
-    system: &System,
-    procedure: &Procedure,
-    nodes: &[String],
-    args_of: impl Fn(&str) -> &'a RunArgs,
-) -> CommandResult {
+pub(crate) fn each_node(system: &System, procedure: &Procedure, nodes: &[String], args: &RunArgs) -> CommandResult {
     let left = if *procedure == Procedure::Setup { "not set up yet" } else { "not begun" };
-    let is_dry = nodes.iter().all(|node| args_of(node).dryrun);
-    in_turn(nodes, left, is_dry, |at| run_on(system, procedure, Some(&nodes[at]), args_of(&nodes[at])))
+    in_turn(nodes, left, args.dryrun, |at| run_on(system, procedure, Some(&nodes[at]), args))
 }
 
 /// The same with a command for each system. `goes_on`: also after one that has not ended well.

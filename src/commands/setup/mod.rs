@@ -64,7 +64,7 @@ pub(super) fn run(
                 nodes.clear();
             }
         }
-        let exit = each_node(system, &Procedure::Setup, &nodes, |_| args)?;
+        let exit = each_node(system, &Procedure::Setup, &nodes, args)?;
         if exit == Exit::Ok && is_for_all && is_exclusive && !args.dryrun && common.output != Some(OutputArg::Json) {
             site::say_what_is_left(system);
         }

@@ -186,7 +186,7 @@ fn carry_out(
     agreed: &RunArgs,
 ) -> CommandResult {
     print_heading(system);
-    let mut exit = each_node(system, &proposal.procedure, &proposal.changed_nodes(), |_| agreed)?;
+    let mut exit = each_node(system, &proposal.procedure, &proposal.changed_nodes(), agreed)?;
     if !has_ended_well(exit) {
         return Ok(exit);
     }
@@ -206,7 +206,7 @@ fn carry_out(
 fn give_roles(system: &System, proposal: &Proposal, active: &str, args: &RunArgs) -> CommandResult {
     let (mut situation, preview) = (present(system)?, &previewer(system, args));
     let others = proposal.to_deactivate(active, &situation);
-    let mut worst = each_node(system, &Procedure::Deactivate, &others, |_| args)?;
+    let mut worst = each_node(system, &Procedure::Deactivate, &others, args)?;
     if has_ended_well(worst) && situation.needs_activation(active) {
         worst = run_on(system, &Procedure::Activate, Some(active), args)?;
         situation = present(system)?;
