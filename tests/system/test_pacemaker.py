@@ -262,9 +262,10 @@ def test_a_promotable_resource_moves_with_the_group_if_its_agent_allows_that(pai
     pair.hawiz(0, "run", "clear")
     pair.run(f"crm_attribute --node {source} --lifetime reboot --name master-db --update -1000")
     before = pair.run("cibadmin --query --scope configuration")
-    for words in (("failover",), ("run", "drain", "--on", target)):
+    causes = {("failover",): "db has the promotion score -1000", ("run", "drain", "--on", target): f"demote db-clone on {target}"}
+    for words, cause in causes.items():
         refused = pair.console.read(*words, "--yes")
-        assert refused.code == NOT_READY and "promot" in str(refused.documents)
+        assert refused.code == NOT_READY and cause in str(refused.documents)
     assert f"db has the promotion score -1000 on {source}" in pair.hawiz(NOT_READY, "status")
     assert pair.run("cibadmin --query --scope configuration") == before
 

@@ -71,7 +71,7 @@ def own_lines_stay_on_a_serving_node_and_are_named_and_kept_elsewhere(hosts: Hos
     hosts.on(first, f"echo '{host}' >>/etc/dhcpd.conf")
     assert "host cn1" not in hosts.hawiz("failover", "--dryrun"), "makedhcp -a has written it"
     hosts.on(first, "echo 'option own 1;' >>/etc/dhcpd.conf")
-    assert "option own" in " ".join(hosts.attempt("check", "failover")[1].split())
+    assert "/etc/dhcpd.conf has: option voip-tftp-server | option own" in " ".join(hosts.attempt("check", "failover")[1].split())
 
 
 def own_zones_and_hosts_outlast_the_commands_of_xcat(hosts: Hosts) -> None:
