@@ -68,6 +68,17 @@ xcat_unbuild() {
   done
 }
 
+# _xcat_has_renewed_dhcp: fails until makedhcp has run since the last active node's note. xcatd starts the server with its previous
+# configuration, which lacks the nodes that were defined meanwhile.
+_xcat_has_renewed_dhcp() {
+  [ -n "$(xcat_noted domain)" ] || return 0
+  for config in $(xcat_configs dhcp); do
+    [ -z "$(find "$config" -newer /etc/xcat/hawiz-tables)" ] || return 0
+  done
+  echo "DHCP has the configuration from before $(xcat_noted by) was active"
+  return 1
+}
+
 # xcat_needs_rebuild UNIT: a server that has served clients before the activation keeps its configuration
 xcat_needs_rebuild() { case $xcat_ran in serves*",$1,"*) echo "$1 serves clients already"; return 1 ;; esac; }
 

@@ -37,6 +37,9 @@ _xcat_host_facts() {
 _xcat_own_line_facts() {
   for config in $(xcat_configs dns; xcat_configs dhcp); do
     if _xcat_is_packaged "$config"; then continue; fi
+    lines=$(_xcat_foreign_values "$config")
+    [ -z "$lines" ] || printf 'warning\tvalues in %s\t%s\t%s\n' "$config" "$lines" \
+      "xCAT regenerates that file on $to from its tables, which have other values. Set them with chdef if you need them, and run makedhcp -n"
     lines=$(_xcat_foreign_lines "$config")
     [ -n "$lines" ] || continue
     place=${own_lines:+$own_lines/${config##*/}}

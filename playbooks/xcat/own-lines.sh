@@ -82,3 +82,17 @@ _xcat_foreign_lines() {
     zone != "" && !depth && /[}]/ { found("zone " zone); zone = "" }' part=code $code_of_dhcp part=own "$own" part=file - |
     head -n 5 | paste -s -d '|' - | sed 's/|/ | /g'
 }
+
+# _xcat_foreign_values FILE: on the active node, prints the statements for ISC's dhcpd with a number or an address that makedhcp would not
+# write. It takes such values as they are from the tables, the host's addresses or its code.
+_xcat_foreign_values() {
+  [ "${1##*/}" = dhcpd.conf ] && xcat_serves && tables=$(xcat_read site network 2>/dev/null) || return 0
+  { printf '%s\n' "$tables" 43200 600; ip -o -4 addr; [ ! -s "${own_lines:+$own_lines/dhcpd.conf}" ] || cat "$own_lines/dhcpd.conf"; } | awk '
+    !is_file { for (i = split($0, words, /[^.A-Za-z0-9]+/); i; i--) known[words[i]]; if (/ dynamicrange=.*\//) computes_range = 1; next }
+    /^#xCAT host declaration .* start$/, /#xCAT host declaration .* end$/ { next }
+    /^# hawiz: begin of /, /^# hawiz: end of / { next }
+    { sub(/#.*/, ""); $1 = $1 }
+    /^(option (routers|(log|ntp|domain-name)-servers|interface-mtu)|next-server|[a-z]+-lease-time) / || /^range / && !computes_range {
+      for (i = split($0, words, /[ ,;]+/); i; i--) if (words[i] ~ /^[0-9.]+$/ && !(words[i] in known) && !seen[$0]++) print
+    }' - is_file=1 "$1" | head -n 5 | paste -s -d '|' - | sed 's/|/ | /g'
+}

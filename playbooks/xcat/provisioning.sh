@@ -24,23 +24,6 @@ xcat_misdirected() {
     END {
       if (!is_ip(moving)) exit
       for (k = 1; k <= n_nodes; k++) if (of["node", nodes[k], "servicenode"] != "") levels = 1
-      n = split("master nameservers ntpservers logservers", keys, " ")
-      for (i = 1; i <= n; i++) {
-        was = of["site", "clustersite", keys[i]]; site[keys[i]] = mended(was, 0)
-        if (site[keys[i]] != was) print "site clustersite " keys[i] "=" site[keys[i]]
-      }
-      n = split("tftpserver nameservers ntpservers logservers gateway", keys, " ")
-      for (k = 1; k <= n_nets; k++) if (inside(moving, nets[k])) for (i = 1; i <= n; i++) {
-        was = of["network", nets[k], keys[i]]
-        if (was == "") was = site[keys[i]]
-        if (was == "" && keys[i] !~ /^(nameservers|gateway)$/) was = "<xcatmaster>"
-        # A host that does not forward offers no gateway. A service node must go on naming itself.
-        keyword = keys[i] != "gateway" || forwards == 1
-        if (keyword && levels && was ~ /<xcatmaster>/) left = left " " keys[i]
-        if (mended(was, keyword && !levels) != was) print "network " nets[k] " " keys[i] "=" mended(was, keyword && !levels)
-      }
-      if (left != "") print "note: there are service nodes, so hawiz does not set" left " of the network. Where the management node" \
-        " answers, it names its own address instead of " moving | "cat 1>&2"
       n = split("xcatmaster tftpserver nfsserver conserver", keys, " ")
       flat = !levels
       for (k = 1; k <= n_nodes; k++) {
@@ -51,6 +34,25 @@ xcat_misdirected() {
         if (direct && master == "") bare[name] = index("," of["node", name, "groups"] ",", ",all,")
         for (i = 1; i <= n; i++) { was = of["node", name, keys[i]]; if (mended(was, direct) != was) for_node(name, keys[i] "=" mended(was, direct)) }
       }
+      n = split("master nameservers ntpservers logservers", keys, " ")
+      for (i = 1; i <= n; i++) site[keys[i]] = mended(of_site[keys[i]] = of["site", "clustersite", keys[i]], 0)
+      n = split("tftpserver nameservers ntpservers logservers gateway", keys, " ")
+      for (k = 1; k <= n_nets; k++) if (inside(moving, nets[k])) for (i = 1; i <= n; i++) {
+        was = of["network", nets[k], keys[i]]
+        is_inherited = was == "" && keys[i] in of_site
+        if (was == "") was = site[keys[i]]
+        if (was == "" && keys[i] !~ /^(nameservers|gateway)$/) was = "<xcatmaster>"
+        # A host that does not forward offers no gateway. A service node must go on naming itself.
+        keyword = keys[i] != "gateway" || forwards == 1
+        if (keyword && levels && was ~ /<xcatmaster>/) left = left " " keys[i]
+        value = mended(was, keyword && !levels)
+        # A value of the network would hide later ones of the site, but only that is right if there are nodes in other networks.
+        if (value != was && is_inherited && flat) site[keys[i]] = value
+        else if (value != was) print "network " nets[k] " " keys[i] "=" value
+      }
+      for (key in of_site) if (site[key] != of_site[key]) print "site clustersite " key "=" site[key]
+      if (left != "") print "note: there are service nodes, so hawiz does not set" left " of the network. Where the management node" \
+        " answers, it names its own address instead of " moving | "cat 1>&2"
       # The group also gives the value to nodes that are defined later. It is right only if this network has all nodes.
       for (k = 1; k <= n_nodes; k++) if (nodes[k] in bare) { if (flat && bare[nodes[k]]) group = 1; else { for_node(nodes[k], "xcatmaster=" moving); single = 1 } }
       if (single) print "note: define new nodes of this network with xcatmaster=" moving ". Otherwise they get the own address of the" \

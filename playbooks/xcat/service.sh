@@ -134,9 +134,9 @@ _xcat_server_runs() {
   case $1:$present in dhcp:*" isc-dhcp-server active"*) _xcat_has_server isc-dhcp-server || exit 1 ;; esac
   stopped=$(printf '%s\n' "$present" | awk -v "kind=$1" '$1 == kind { unit = unit "/" $2; if ($3 == "active") runs = 1 }
     END { if (!runs) print substr(unit, 2) }')
-  [ -n "$stopped" ] || exit 0
   # Until this node has written its note, xcatd is busy with the activation, and the last active node's note says what must run.
   [ "$(xcat_noted by)" = "$node" ] && how='' || how=noted
+  if [ -z "$stopped" ]; then [ "$1:$how" != dhcp:noted ] || _xcat_has_renewed_dhcp; exit; fi
   # As in the activation: both need a domain, and DNS the long name of the address.
   found=${how:+$(xcat_noted domain)}
   [ -n "$found" ] || found=$(xcat_site domain) || exit 126

@@ -32,8 +32,8 @@ xcat_read() {
   read -r read_at read_keys </proc/uptime
   for read_type in "$@"; do
     case $read_type in
-      site) read_keys=domain,dhcpbackend,externaldns,master,nameservers,ntpservers,logservers ;;
-      network) read_keys=net,mask,mgtifname,tftpserver,nameservers,ntpservers,logservers,gateway ;;
+      site) read_keys=domain,dhcpbackend,dhcplease,externaldns,master,nameservers,ntpservers,logservers ;;
+      network) read_keys=net,mask,mgtifname,tftpserver,nameservers,ntpservers,logservers,gateway,dynamicrange,mtu ;;
       *) read_keys=ip,mac,nicips,otherinterfaces,hostnames,groups,servicenode,xcatmaster,tftpserver,nfsserver,conserver ;;
     esac
     read_file=/run/xcat/hawiz-$read_type

@@ -48,6 +48,7 @@ fn only_the_management_nodes_own_addresses_give_way_to_the_virtual_ip() {
         (&format!("{NETWORK}/tftpserver"), "10.5.106.7"),
         (&format!("{NETWORK}/nameservers"), "10.5.106.7,10.9.9.9"),
         (&format!("{NETWORK}/ntpservers"), ""),
+        (&format!("{NETWORK}/logservers"), "10.5.106.7"),
         ("node/cn1/xcatmaster", "10.5.106.7"),
         ("node/cn1/nfsserver", "10.5.106.7"),
         // It is in another network, so the group gets no value either.

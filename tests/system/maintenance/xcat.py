@@ -93,9 +93,16 @@ def own_zones_and_hosts_outlast_the_commands_of_xcat(hosts: Hosts) -> None:
 
 def what_xcat_generates_is_no_manual_edit(hosts: Hosts) -> None:
     first, _ = active(hosts)
-    hosts.on(first, f"{XCAT}; chdef {NETWORK} ntpservers=10.5.106.1; makedhcp -n; grep 10.5.106.1 /etc/dhcpd.conf")
-    assert "manual edits" not in hosts.hawiz("check", "failover")
-    hosts.on(first, f"{XCAT}; chdef {NETWORK} ntpservers={VIP}")
+    hosts.hawiz("activate", "--on", first, "--yes")
+    # The activation has put nothing into the network that hides the value of the site.
+    hosts.on(first, f"{XCAT}; chdef -t site ntpservers=10.5.106.1; makedhcp -n; grep 10.5.106.1 /etc/dhcpd.conf")
+    said = hosts.hawiz("check", "failover")
+    assert "manual edits" not in said and "values in" not in said, said
+    hosts.on(first, "echo '  option interface-mtu 9000;' >>/etc/dhcpd.conf")
+    hosts.hawiz("check", "failover", "--strict", code=4, says="option interface-mtu 9000;")
+    hosts.on(first, f"{XCAT}; chdef {NETWORK} mtu=9000")
+    assert "values in" not in hosts.hawiz("check", "failover")
+    hosts.on(first, f"{XCAT}; chdef -t site ntpservers={VIP}; sed -i /interface-mtu/d /etc/dhcpd.conf")
     hosts.hawiz("deactivate", "--on", first, "--yes")
     said = hosts.hawiz("activate", "--on", first, "--yes")
     assert "drops manual edits" not in said and "no longer has" not in said, said
