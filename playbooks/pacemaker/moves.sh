@@ -24,13 +24,6 @@ _pm_end_preference() {
   _pm_settle
 }
 
-# _pm_has_no_preference: fails if a run that was killed has left it.
-_pm_has_no_preference() {
-  in_cib "//rsc_location[@id='hawiz-failover']" || { [ $? = 1 ] && return 0 || return 126; }
-  echo "a move has left the constraint hawiz-failover"
-  return 1
-}
-
 # _pm_await COMMAND...: waits until it succeeds. Fails as soon as Pacemaker has nothing left to do, or after ten minutes.
 _pm_await() {
   await_end=$(($(date +%s) + 600))
@@ -131,6 +124,7 @@ _pm_left_over() {
 _pm_lacks_constraints() {
   for left_id in $(echo "$1" | tr , ' '); do
     in_cib "//rsc_location[@id='$left_id']" || { [ $? = 1 ] && continue || return 126; }
+    echo "a move has left the constraint $left_id"
     return 1
   done
 }
