@@ -195,6 +195,7 @@ mod tests {
         let proposed = |server: &str| playbooks(&[node(&["web", "server"], server), node(&["server"], server)]);
         assert_eq!(proposed("postgres"), ["postgres+service", "postgres", "service"]);
         assert_eq!(proposed("valkey"), ["valkey", "service"]);
+        assert_eq!(proposed("osmh"), ["osmh"]);
         let both = node(&["web", "server"], "mariadb");
         assert_eq!(playbooks(&[both.clone(), both.clone()]), ["mariadb+service", "mariadb", "service"]);
         let alone = Facts { ports: Vec::new(), ..both };
