@@ -84,7 +84,7 @@ _guard_files() {
   guard_x=$(_guard_name)
   for guard_file in /etc/systemd/system/*.d/"50-hawiz-guard-$guard_x.conf" "/etc/systemd/system/hawiz-guard-$guard_x.service" \
     /etc/systemd/system/*.d/"zzzz-hawiz-guard-$guard_x.conf" "/etc/tmpfiles.d/hawiz-guard-$guard_x.conf" "/etc/hawiz/watch/$guard_x" \
-    "/etc/hawiz/guard/$guard_x" "/run/hawiz-$guard_x.owner" "/run/hawiz-$guard_x.waits" "/run/hawiz-$guard_x.stopped" \
+    "/etc/hawiz/guard/$guard_x" "/etc/hawiz/filtered-$guard_x" "/run/hawiz-$guard_x.owner" "/run/hawiz-$guard_x.waits" "/run/hawiz-$guard_x.stopped" \
     "/run/hawiz-$guard_x.stopping" "/run/hawiz-$guard_x.stray" /usr/local/lib/systemd/system/*.d/"zzzz-hawiz-guard-$guard_x.conf"; do
     [ ! -e "$guard_file" ] || echo "$guard_file"
   done

@@ -88,14 +88,17 @@ _my_login_facts() {
 # _my_is_filter: prints the condition that `variable_name` is that of a replication filter.
 _my_is_filter() { echo "variable_name regexp '^replicate_(wild_)?(do|ignore|rewrite)_'"; }
 
-# _my_had_filter: prints the condition that this standby has had a filter since its start. SET GLOBAL stays the origin of a removed one.
+# _my_had_filter [RECORDED]: prints the condition that this standby has had a filter. SET GLOBAL stays the origin of a removed one.
 _my_had_filter() {
-  echo "(@@read_only and exists (select 1 from information_schema.system_variables
-    where $(_my_is_filter) and global_value_origin = 'SQL' and global_value = ''))"
+  echo "(@@read_only and (${1-$(_filter_recorded_in_sql)} or exists (select 1 from information_schema.system_variables
+    where $(_my_is_filter) and global_value_origin = 'SQL' and global_value = '')))"
 }
 
-# _my_remembers_filter: whether that is so.
-_my_remembers_filter() { _my_read "select $(_my_had_filter)" || return 126; [ "$my_answer" = 1 ]; }
+# _my_remembers_filter: whether it has had one since its start.
+_my_remembers_filter() { _my_read "select $(_my_had_filter false)" || return 126; [ "$my_answer" = 1 ]; }
+
+# _my_shows_filter: the same, or it has one now.
+_my_shows_filter() { _my_remembers_filter || { _my_link && [ -n "$link_filters" ]; }; }
 
 # _my_offer_to_clients: prints the limits, and a short checksum of that, of the settings for statements and of the accounts for other hosts.
 _my_offer_to_clients() {

@@ -182,8 +182,13 @@ _ms_privileges() {
     union all select User, Host, concat_ws(' ', Db, Table_name, Table_priv) from mysql.tables_priv"
 }
 
-# _ms_had_filter: prints the condition that this standby has had a filter since its start. A removed one stays in the list, without a rule.
-_ms_had_filter() { echo "(@@read_only and exists(select 1 from performance_schema.replication_applier_filters where filter_rule = ''))"; }
+# _ms_had_filter: prints the condition that this standby has had a filter. A removed one stays in the list, without a rule.
+_ms_had_filter() {
+  echo "(@@read_only and ($(_filter_recorded_in_sql) or exists(select 1 from performance_schema.replication_applier_filters where filter_rule = '')))"
+}
+
+# _ms_shows_filter: whether it has one now, or has had one since its start.
+_ms_shows_filter() { [ "$(_ms_sql "select @@read_only and exists(select 1 from performance_schema.replication_applier_filters)")" = 1 ]; }
 
 # _ms_offer_to_clients: prints a checksum of that, of sql_mode, and of the accounts for other hosts.
 _ms_offer_to_clients() {

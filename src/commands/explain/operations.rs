@@ -56,6 +56,7 @@ fn sample(word: &str, param: &str) -> Json {
         (_, "role") => json!("my-db role"),
         (_, "stop") => json!("my-db stop"),
         (_, "complete") => json!("my-db is-complete"),
+        (_, "watch") => json!("my-db note-state"),
         (_, "values") => json!({ "data": "/srv/db" }),
         (_, "record") => json!("/HA/.hawiz/owner"),
         (_, "mount") => json!("/HA"),

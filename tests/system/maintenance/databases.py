@@ -63,6 +63,31 @@ def status_fails_for_a_typo_that_would_stop_the_next_start(hosts: System) -> Non
     hosts.hawiz("status")
 
 
+def a_filter_is_not_forgotten_at_a_restart(hosts: System) -> None:
+    is_healthy(hosts)
+    node, record = hosts.standby, "/etc/hawiz/filtered-mariadb"
+    answers = hosts.site.with_name("clone.toml")
+    answers.write_text(f'[gates]\n"clone/copy-the-primary-to-target" = "{node}"\n')
+
+    def needs_a_copy() -> None:
+        until(lambda: f"former filter of {node}" in " ".join(hosts.attempt("status")[1].split()), "status names the filter")
+        hosts.hawiz("failover", "--yes", code=4, says=f"former filter of {node}")
+        hosts.hawiz("run", "clone", "--on", node, "--yes", "--answers", str(answers))
+        hosts.on(node, f"test ! -e {record}")
+        is_healthy(hosts)
+
+    # The stop of the unit sees a filter of the configuration.
+    hosts.on(node, f"systemctl stop hawiz-watch-mariadb; printf '[mysqld]\\nreplicate_ignore_db = x\\n' >/etc/mysql/conf.d/filter.cnf")
+    hosts.on(node, f"systemctl restart {UNIT}; rm /etc/mysql/conf.d/filter.cnf; systemctl restart {UNIT}")
+    needs_a_copy()
+    # The watcher sees one that came and went before a crash.
+    hosts.on(node, """mariadb -e "stop slave; set global replicate_ignore_db = 'x'; set global replicate_ignore_db = ''; start slave" """)
+    until(lambda: hosts.inside(node, f"test -e {record}")[0] == 0, "the watcher has recorded the filter")
+    hosts.power(node, "off")
+    hosts.power(node, "on")
+    needs_a_copy()
+
+
 def the_primary_serves_again_after_a_boot(hosts: System) -> None:
     if KIND == "valkey":
         # After a power cut its standby has more data, and it stays down. A shutdown saves the data.
@@ -246,6 +271,7 @@ STORY = Story(
         a_second_setup_changes_nothing,
         a_standby_that_would_not_start_again_refuses_only_a_planned_failover,
         status_fails_for_a_typo_that_would_stop_the_next_start,
+        *[a_filter_is_not_forgotten_at_a_restart] * (KIND == "mariadb"),
         the_primary_serves_again_after_a_boot,
         a_run_on_the_standby_keeps_it_down_until_its_end,
         a_restart_needs_no_standby,

@@ -72,6 +72,8 @@ pub struct RoleGuard {
     pub start: Option<Param>,
     /// A script that runs when this node gives up to one that has taken over: with `standby` before the units stop, else after them.
     pub stop: Option<Param>,
+    /// With `standby`: a script that records what a restart of the server would erase. It runs on a standby, at each turn of the watcher and before its unit stops, for at most five seconds.
+    pub watch: Option<Param>,
     /// Shell variables for the scripts. A list has a line for each item.
     #[serde(default)]
     pub values: BTreeMap<String, Param>,
@@ -118,6 +120,7 @@ pub(super) fn install(p: &RoleGuard, fill: &dyn ParamResolver) -> Result<Recipe,
         ("role", &p.role),
         ("complete", &p.complete),
         ("stop", &p.stop),
+        ("watch", &p.watch),
     ] {
         let text = script.as_ref().map_or(Ok(Word::literal(":")), |script| fill.word(script))?.as_constant();
         let text = text.ok_or(format!("`{name}` must be known before the run; pass captured values in `values`"))?;
@@ -152,6 +155,7 @@ pub(super) fn install(p: &RoleGuard, fill: &dyn ParamResolver) -> Result<Recipe,
     ];
     facts.extend(p.role.as_ref().map(|_| ("tells_role", "true".into())));
     facts.extend(p.complete.as_ref().map(|_| ("has_parts", "true".into())));
+    facts.extend(p.watch.as_ref().map(|_| ("watches_standby", "true".into())));
     if let Some(part) = system.part {
         let own = |name: &String| format!("{}-{name}", part.application);
         facts.extend([("part", own(&part.name)), ("needs", Vec::from_iter(part.needs.iter().map(own)).join(" "))]);

@@ -58,6 +58,7 @@ case ${1-} in
   finish-start) script_start finish ;;
   keep-address) keep_address ;;
   watch) watch ;;
+  watch-standby) script_watch ;;
   compare) compare_and_open ;;
   restart-watch) stop_helper "$watcher"; start_watcher ;;
   reach) if [ "${2-}" != lately ] || ! has_reached_lately; then reach; fi ;;

@@ -149,7 +149,7 @@ prepare_start() {
 }
 
 stopping() {
-  if script_standby; then return 0; elif [ "$is_volatile" = true ]; then : >"$run.stopping"; else : >"$run.stopped"; fi
+  if script_standby; then watch_standby; elif [ "$is_volatile" = true ]; then : >"$run.stopping"; else : >"$run.stopped"; fi
 }
 
 # After the start, and after the end of the server.

@@ -32,11 +32,16 @@ watch() {
       note_reach
     elif [ -n "${has_parts-}" ]; then
       stop_stray_service
+    else
+      watch_standby
     fi
     [ ! -e "$run.starting" ] || verify_standby
     sleep "$every"
   done
 }
+
+# A server that hangs must delay neither the watcher nor its own stop.
+watch_standby() { [ -z "${watches_standby-}" ] || timeout 5 sh "$0" watch-standby >/dev/null 2>&1 || :; }
 
 # The file `reached` tells `status` that the requests of a boot have had their answers, and that no question has failed since.
 note_reach() {
