@@ -46,6 +46,7 @@ _node_packages_of() {
     cmp) echo diffutils diffutils ;;
     flock | runuser | setsid | mountpoint | findmnt) echo util-linux util-linux ;;
     ip | ss) echo iproute2 iproute ;;
+    nft) echo nftables nftables ;;
     arping) echo iputils-arping iputils ;;
     ssh) echo openssh-client openssh-clients ;;
     bash | gzip | rsync | tar) echo "$1 $1" ;;

@@ -221,6 +221,8 @@ _sv_start_project() {
     sv_faults=$(unset sv_usual; _sv_container_faults) || return
     sv_now=$(date +%s) sv_good=$((sv_good + 1))
     [ -z "$sv_faults" ] || sv_good=0
+    # A container may serve long before its first health check.
+    if _sv_is_holding && _sv_answers_here 1; then _sv_release || :; fi
     case $sv_faults in *'health check yet'*) sv_progress=$sv_now ;; esac
     if printf '%s\n' "$sv_faults" | grep -q ^down || [ "$sv_now" -gt $((sv_progress + 45)) ] || [ "$sv_now" -gt $((sv_began + 600)) ]; then
       _sv_note_container_logs

@@ -157,7 +157,7 @@ def play(hosts: Pair, client: Client, this: Round, fault: str) -> tuple[str, int
 def main(data: str, runs: int, seed: int) -> None:
     lot, counts = random.Random(seed), collections.Counter[str]()
     use_real_power_cuts()
-    with pair(data, copy_every=2) as hosts:
+    with pair(data, copy_every=2, has_nft=True) as hosts:
         hosts.on(NODES[0], f"cd {FOLDER}; mkdir old; for n in $(seq 200); do head -c 20000 /dev/urandom >old/$n; done")
         hosts.flush()
         hosts.adopt()

@@ -314,4 +314,4 @@ CASES = [
     the_timer_copies,
 ]
 
-STORY = Story(pair(sys.argv[1]), CASES)
+STORY = Story(pair(sys.argv[1], has_nft=sys.argv[1] == "rsync"), CASES)

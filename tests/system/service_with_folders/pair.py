@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import subprocess
 import threading
 import time
 from collections.abc import Iterator
@@ -9,7 +10,7 @@ from contextlib import contextmanager
 from functools import cached_property
 from pathlib import Path
 
-from tests.support.story import VIP, Hosts, booted, until
+from tests.support.story import LAB, VIP, Hosts, booted, until
 
 NODES = ("web1", "web2")
 FOLDER = "/srv/data/notes"
@@ -20,8 +21,13 @@ def other(node: str) -> str:
     return NODES[node == NODES[0]]
 
 
-def request(method: str, path: str, timeout: float) -> object:
-    connection = http.client.HTTPConnection(VIP, 8080, timeout=timeout)
+def install(run: Path | str, package: str) -> None:
+    """With `-` for the run, it only downloads. That is not possible in the network of the hosts."""
+    subprocess.run([LAB / "worlds/service/packages", run, package], check=True)
+
+
+def request(method: str, path: str, timeout: float, port: int = 8080) -> object:
+    connection = http.client.HTTPConnection(VIP, port, timeout=timeout)
     try:
         connection.request(method, path)
         return json.loads(connection.getresponse().read())
@@ -96,9 +102,13 @@ class Client(threading.Thread):
 
 
 @contextmanager
-def pair(data: str, copy_every: int = 86400) -> Iterator[Pair]:
+def pair(data: str, copy_every: int = 86400, has_nft: bool = False) -> Iterator[Pair]:
     """By default the timer makes no copy, so that a case can send them itself."""
+    if has_nft:
+        install("-", "nftables")
     with booted("service", data) as run:
+        if has_nft:
+            install(run, "nftables")
         hosts = Pair(run, data)
         hosts.set_input("copy_every", str(copy_every))
         yield hosts

@@ -16,6 +16,11 @@ def test_copies(script: Script, case: str) -> None:
     script.play(case)
 
 
+@cases(in_python("service", "service_with_folders.hold"))
+def test_hold(script: Script, case: str) -> None:
+    script.play(case)
+
+
 @pytest.mark.long
 @cases(in_python("service", "service_with_folders.rsync_cases"))
 def test_last_copy_of_rsync(script: Script, case: str) -> None:

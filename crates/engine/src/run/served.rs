@@ -4,7 +4,7 @@
 //! Invariant: the result depends only on the plan and the journal.
 
 use super::lasting::History;
-use hawiz_core::plan::{Look, Operation, Plan, Step, StepKind, Undo};
+use hawiz_core::plan::{Look, Operation, Phase, Plan, Step, StepKind, Undo};
 use hawiz_core::records::active_node::FailoverRefusal;
 use hawiz_core::records::event::Outcome;
 use hawiz_core::records::run_state::{RunState, StepState};
@@ -62,7 +62,11 @@ impl<'p> History<'p, '_> {
     pub(crate) fn has_only_failed_starts(&self) -> bool {
         let is_tried_on_target =
             |step: &&Step| self.node_of(&step.place) == self.plan.target && self.state.was_tried(step);
-        let tried: Vec<&Step> = self.plan.steps().filter(is_tried_on_target).collect();
+        // What a preparation has set up for the run, and the end of that, start nothing.
+        let for_run = |step: &&Step| step.temporary && self.phase_of(step) == Some(Phase::Preparation);
+        let is_passing =
+            |step: &&Step| for_run(step) || self.plan.steps().filter(for_run).any(|it| self.plan.reverses(step, it));
+        let tried: Vec<&Step> = self.plan.steps().filter(is_tried_on_target).filter(|step| !is_passing(step)).collect();
         let is = |step: &Step, kind: fn(&Operation) -> bool| matches!(&step.what, StepKind::Change(c) if kind(&c.kind));
         // A start that succeeded at first counts as failed too, if the service dies before the end of the run.
         let has_failed = |step: &Step| {
