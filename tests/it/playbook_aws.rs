@@ -158,7 +158,7 @@ fn checklist_block(args: &[&str], item: &str, part: &str) -> String {
         |from: &str| from.split("```sh\n").nth(1).and_then(|c| c.split("```").next()).expect("a block").to_string();
     let at = sheet.find(item).unwrap_or_else(|| panic!("`{item}` is not in:\n{sheet}"));
     let part = sheet[at..].find(part).unwrap_or_else(|| panic!("`{part}` is not at `{item}`")) + at;
-    code(&sheet) + &code(&sheet[part..])
+    code(sheet.split_once("\n## Definitions").expect("they are at the end").1) + &code(&sheet[part..])
 }
 
 /// It is typed on that node: the exit code, and what is said.
