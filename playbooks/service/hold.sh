@@ -12,9 +12,6 @@ _sv_note_missing_nft() {
   _sv_has_nft || echo "note: $node lacks nft, so new connections fail during a planned failover instead of waiting. $(_node_how_to_install nft)" >&2
 }
 
-# _sv_can_hold: whether this node takes part in a failover, and has nftables.
-_sv_can_hold() { [ -n "${from-}" ] && _sv_has_nft; }
-
 # _sv_nft TEXT: replaces the table of the hold by these definitions, in one transaction.
 _sv_nft() { PATH=$PATH:/usr/sbin:/sbin nft "table inet hawiz-hold-$name; delete table inet hawiz-hold-$name; $1"; }
 
