@@ -2,7 +2,7 @@
 
 import shutil
 
-from tests.support.screen import ROWS, Screen
+from tests.support.screen import Screen
 from tests.support.story import HAWIZ, ROOT
 from tests.system.maintenance.reader import Reader, whole_question
 from tests.system.wizard.operator import agreement
@@ -24,10 +24,11 @@ if __name__ == "__main__":
         reader = Reader(section, lambda line: Screen([*shell, line], hosts.station, {}))
         reader.run(0, answer=answer)
         assert hosts.serves()
-        for line in ("hawiz deactivate --dryrun", "hawiz failover"):
+        # Each change has a line, and a failover has those of both nodes.
+        for line, last, most in (("hawiz deactivate --dryrun", "Stop xcatd", 40), ("hawiz failover", "Start xcatd", 60)):
             screen = Screen([*shell, line], hosts.station, {})
             whole_question(screen)
-            assert "Stop xcatd" in screen.text() and len(screen.lines()) <= ROWS, screen.text()
+            assert "Stop xcatd" in screen.text() and last in screen.text() and len(screen.lines()) <= most, screen.text()
             while screen.question() is not None:
                 screen.type("n\r")
         hosts.on(hosts.active, "hawiz deactivate --yes")

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from tests.support.story import Story, until
+from tests.support.story import VIP, Story, until
 from tests.system.service_with_folders.pair import NODES, Pair, install, other, pair, request
 
 A, B = NODES
@@ -68,6 +68,19 @@ def no_request_fails(hosts: Pair) -> None:
     moves_without_a_failure(hosts)
 
 
+def a_request_in_progress_is_answered(hosts: Pair) -> None:
+    active(hosts)
+    run, answers = hosts.start("failover", "--yes"), []
+    while run.poll() is None:
+        connection = http.client.HTTPConnection(VIP, 8080, timeout=60)
+        connection.connect()
+        time.sleep(0.4)
+        connection.request("POST", f"/{next(NUMBERS)}")
+        answers.append(connection.getresponse().read())
+        connection.close()
+    assert run.wait() == 0 and len(set(answers)) == 2, run.communicate()[0]
+
+
 def the_clients_also_wait_for_a_service_that_listens_late(hosts: Pair) -> None:
     active(hosts)
     late = "[Service]\\nType=simple\\nNotifyAccess=all\\nExecStart=\\nExecStart=/bin/sh -c 'sleep 2; exec python3 /usr/local/bin/notes.py'\\n"
@@ -94,7 +107,7 @@ def the_kernel_ends_the_hold_of_a_killed_run(hosts: Pair) -> None:
     except TimeoutError:
         pass
     for node in NODES:
-        hosts.on(node, "curl -fs -m 5 -o /dev/null http://10.5.106.7:8080/")
+        hosts.on(node, f"curl -fs -m 5 -o /dev/null http://{VIP}:8080/")
     until(lambda: write(8080)[0] == source, "the source serves again")
     hosts.hawiz("rollback", "--yes", code=9)
     leaves_nothing(hosts)
@@ -137,6 +150,7 @@ STORY = Story(
     with_nft(),
     [
         no_request_fails,
+        a_request_in_progress_is_answered,
         the_clients_also_wait_for_a_service_that_listens_late,
         the_kernel_ends_the_hold_of_a_killed_run,
         a_failing_or_missing_nft_stops_no_failover,

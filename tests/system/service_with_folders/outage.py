@@ -54,7 +54,7 @@ def by_script(hosts: Pair, client: Client, source: str) -> float:
 
 
 def main(data: str, files: int, rounds: int) -> None:
-    with pair(data, has_nft=True) as hosts:
+    with pair(data) as hosts:
         hosts.on(NODES[0], f"cd {FOLDER}; python3 -c '{FILL}' {files}")
         hosts.adopt()
         key = (hosts.run / "station1/key").read_text()
