@@ -12,8 +12,8 @@ _sv_note_missing_nft() {
   _sv_has_nft || echo "note: $node lacks nft, so new connections fail during a planned failover instead of waiting. $(_node_how_to_install nft)" >&2
 }
 
-# _sv_hold_program: prints `nft` if this login can use it, and otherwise `none`. Some services move without root.
-_sv_hold_program() { if [ -w /run ] && _sv_has_nft; then echo nft; else echo none; fi; }
+# _sv_hold_program: prints `nft` in a failover if this login can use it, and otherwise `none`. Some services move without root.
+_sv_hold_program() { if [ -n "${from-}" ] && [ -w /run ] && _sv_has_nft; then echo nft; else echo none; fi; }
 
 # _sv_nft TEXT: replaces the table of the hold by these definitions, in one transaction.
 _sv_nft() { PATH=$PATH:/usr/sbin:/sbin nft "table inet hawiz-hold-$name; delete table inet hawiz-hold-$name; $1"; }

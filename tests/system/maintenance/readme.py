@@ -28,7 +28,7 @@ if __name__ == "__main__":
         for line, last, most in (("hawiz deactivate --dryrun", "Stop xcatd", 40), ("hawiz failover", "Start xcatd", 60)):
             screen = Screen([*shell, line], hosts.station, {})
             whole_question(screen)
-            assert "Stop xcatd" in screen.text() and last in screen.text() and len(screen.lines()) <= most, screen.text()
+            assert "systemctl stop" in screen.text() and last in screen.text() and len(screen.lines()) <= most, screen.text()
             while screen.question() is not None:
                 screen.type("n\r")
         hosts.on(hosts.active, "hawiz deactivate --yes")

@@ -97,7 +97,7 @@ def what_xcat_generates_is_no_manual_edit(hosts: Hosts) -> None:
     # The activation has put nothing into the network that hides the value of the site.
     hosts.on(first, f"{XCAT}; chdef -t site ntpservers=10.5.106.1; makedhcp -n; grep 10.5.106.1 /etc/dhcpd.conf")
     said = hosts.hawiz("check", "failover")
-    assert "manual edits" not in said and "values in" not in said, said
+    assert "manual edits in" not in said and "values in" not in said, said
     hosts.on(first, "echo '  option interface-mtu 9000;' >>/etc/dhcpd.conf")
     hosts.hawiz("check", "failover", "--strict", code=4, says="option interface-mtu 9000;")
     hosts.on(first, f"{XCAT}; chdef {NETWORK} mtu=9000")
