@@ -1,11 +1,11 @@
-# shellcheck disable=SC3043,SC2154 # All shells of the nodes know `local`. hawiz sets the inputs.
+# shellcheck disable=SC3043 # All shells of the nodes know `local`.
 # Lets new connections wait during a planned failover. A client whose SYN is dropped sends it again; one that is refused fails.
 #
 # The rule is in a table of its own, before connection tracking and DNAT. Its port has a timeout, so the kernel ends the hold by itself.
 # The file /run/hawiz-NAME.hold has the uptime at which that happens, so that the checks of a failover need no process.
 
 # _sv_has_nft: whether nftables is installed.
-_sv_has_nft() { (PATH=$PATH:/usr/sbin:/sbin && command -v nft) >/dev/null || return 1; }
+_sv_has_nft() { PATH=$PATH:/usr/sbin:/sbin command -v nft >/dev/null || return 1; }
 
 # _sv_note_missing_nft: for `setup`.
 _sv_note_missing_nft() {

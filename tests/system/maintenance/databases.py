@@ -77,7 +77,7 @@ def a_filter_is_not_forgotten_at_a_restart(hosts: System) -> None:
         is_healthy(hosts)
 
     # The stop of the unit sees a filter of the configuration.
-    hosts.on(node, f"systemctl stop hawiz-watch-mariadb; printf '[mysqld]\\nreplicate_ignore_db = x\\n' >/etc/mysql/conf.d/filter.cnf")
+    hosts.on(node, "systemctl stop hawiz-watch-mariadb; printf '[mysqld]\\nreplicate_ignore_db = x\\n' >/etc/mysql/conf.d/filter.cnf")
     hosts.on(node, f"systemctl restart {UNIT}; rm /etc/mysql/conf.d/filter.cnf; systemctl restart {UNIT}")
     needs_a_copy()
     # The watcher sees one that came and went before a crash.
