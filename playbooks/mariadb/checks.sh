@@ -44,6 +44,16 @@ _my_has_known_layout() {
   fi
 }
 
+# _my_hides_writes: whether this server is a primary whose binary log leaves out some databases.
+_my_hides_writes() {
+  ! _my_is_down && [ "$my_now" = primary ] && _my_read_fields "show master status" || return 1
+  local _lines="$my_answer" _line
+  while _host_next_line; do
+    case $_line in *Binlog_*_DB:\ ?*) return 0 ;; esac
+  done
+  return 1
+}
+
 # _my_has_no_filter: fails if this server leaves out a part of the data when it replicates or logs.
 _my_has_no_filter() {
   _my_read "select coalesce(group_concat(' ', lower(variable_name), '=', variable_value separator ''), '') from information_schema.global_variables

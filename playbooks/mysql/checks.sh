@@ -28,12 +28,15 @@ see \"Enabling GTID Transactions Online\" in the manual of MySQL.', null),
 }
 
 # _ms_has_no_filter: fails if this server leaves out a part of the data when it replicates or logs.
-_ms_has_no_filter() {
+_ms_has_no_filter() { _ms_replicates_all && _ms_logs_all; }
+
+# _ms_replicates_all: fails if it has a replication filter.
+_ms_replicates_all() {
   ms_said=$(_ms_sql "use performance_schema; select concat('$node has the filter ', filter_name,
       ', so a standby lacks data. Remove it, and copy the standby anew: hawiz run clone') from
     (select filter_name, filter_rule from replication_applier_filters union select filter_name, filter_rule
       from replication_applier_global_filters) f where filter_rule <> '' limit 1") || return 126
-  _ms_refuse "$ms_said" && _ms_logs_all
+  _ms_refuse "$ms_said"
 }
 
 # _manager_parts: see node/managers.sh.

@@ -86,6 +86,12 @@ def a_filter_is_not_forgotten_at_a_restart(hosts: System) -> None:
     hosts.power(node, "off")
     hosts.power(node, "on")
     needs_a_copy()
+    # What the primary has not logged, the standby lacks.
+    hosts.on(hosts.active, f"printf '[mysqld]\\nbinlog_ignore_db = x\\n' >/etc/mysql/conf.d/filter.cnf; systemctl restart {UNIT}")
+    until(hosts.serves, "the client can write")
+    assert " ".join(hosts.hawiz("status", code=4).split()).count("so a standby lacks data") == 1
+    hosts.on(hosts.active, f"rm /etc/mysql/conf.d/filter.cnf; systemctl restart {UNIT}")
+    needs_a_copy()
 
 
 def the_primary_serves_again_after_a_boot(hosts: System) -> None:

@@ -79,7 +79,7 @@ pub struct Situation {
     pub has_findings: bool,
     /// The servers have different limits or logins, so a comparison of their facts may refuse a failover.
     pub differs_for_clients: bool,
-    /// The nodes with a replication filter.
+    /// The nodes with a replication filter, or all if the primary does not log everything.
     pub filtered: Vec<String>,
     /// The nodes whose configuration would stop the next start.
     pub misconfigured: Vec<String>,

@@ -79,7 +79,10 @@ impl Survey<'_> {
             has_other_setup: self.has_other_setup(files.playbook()),
             has_findings: !self.false_checks(files.playbook(), |_| true).is_empty(),
             differs_for_clients: self.differs_for_clients(files.playbook()),
-            filtered: self.nodes_with_fault(files.playbook(), "unfiltered"),
+            filtered: match self.nodes_with_fault(files.playbook(), "logs-all").is_empty() {
+                true => self.nodes_with_fault(files.playbook(), "unfiltered"),
+                false => Vec::from_iter(self.plan.nodes.iter().map(|node| node.name.clone())),
+            },
             misconfigured: self.nodes_with_fault(files.playbook(), "next-start"),
             alarms: self.alarms(files.playbook()),
             repairs: self.repairs(files.playbook()),
